@@ -31,10 +31,13 @@ def command(
 ) -> None:
     """See ``HELP``."""
     from p2p_labeldp.cli.output import new_file
+    from p2p_labeldp.network import durable_files
     from p2p_labeldp.randomness import secure
 
     secret = secure()
     new_file.write(file, secret.to_hex().encode() + b"\n", mode=0o600, field="FILE")
+    for path in (Path(file), Path(file).parent):  # an id must not outlast its key in a power failure
+        durable_files.sync(path)
     peer_id = keys_of(file)[1]
     typer.echo(json.dumps({"id": peer_id, "file": file}) if as_json else peer_id)
 

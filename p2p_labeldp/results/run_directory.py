@@ -19,6 +19,7 @@ from p2p_labeldp import events as fact_types
 from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Fact
+from p2p_labeldp.network import durable_files
 from p2p_labeldp.results.result import Noisy, Result, to_json
 from p2p_labeldp.results.spreadsheet_text import as_texts
 
@@ -44,7 +45,9 @@ class RunDirectory:
         config: Config,
         more: Callable[[str], Mapping[str, str | bytes]] = lambda _digest: {},
     ) -> None:
-        """Writes each file completely or not at all, and the result last.
+        """Writes all files to disk, and only then gives them their names, the result last.
+
+        So after a full disk the directory can be used again, and after this call a learner can erase its state.
 
         Args:
             result: The result.
@@ -54,18 +57,22 @@ class RunDirectory:
             more: Returns the content of further files by name, given the SHA-256 of ``facts.jsonl`` in hex.
         """
         digest = hashlib.sha256()
-        self._replace("config.json", lambda file: file.write(canonical_json(config).decode()))
-        self._replace("facts.jsonl", lambda file: file.writelines(_lines(facts, digest.update)))
-        self._replace("noisy.csv", lambda file: _write_noisy(noisy, file))
-        for name, content in more(digest.hexdigest()).items():
-            self._replace(name, partial(_write_content, content))
-        self._replace("result.json", lambda file: file.write(to_json(result, indent=2) + "\n"))
+        self._stage("config.json", lambda file: file.write(canonical_json(config).decode()))
+        self._stage("facts.jsonl", lambda file: file.writelines(_lines(facts, digest.update)))
+        self._stage("noisy.csv", lambda file: _write_noisy(noisy, file))
+        further = more(digest.hexdigest())
+        for name, content in further.items():
+            self._stage(name, partial(_write_content, content))
+        self._stage("result.json", lambda file: file.write(to_json(result, indent=2) + "\n"))
+        for name in ("config.json", "facts.jsonl", "noisy.csv", *further, "result.json"):
+            (self.path / f".{name}{_PARTIAL}").replace(self.path / name)
+        durable_files.sync(self.path)
 
-    def _replace(self, name: str, write: Callable[[IO[str]], object]) -> None:
+    def _stage(self, name: str, write: Callable[[IO[str]], object]) -> None:
         partial = self.path / f".{name}{_PARTIAL}"
         with partial.open("w", encoding="utf-8", newline="\n") as file:
             write(file)
-        partial.replace(self.path / name)
+        durable_files.sync(partial)
 
 
 @contextmanager

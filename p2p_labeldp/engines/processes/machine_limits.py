@@ -18,6 +18,11 @@ from pathlib import Path
 from p2p_labeldp.engines.processes import loopback_addresses as addresses
 
 _TIME_ERROR, _TIMEX_BYTES, _MAXERROR_AT = 5, 256, 24
+_MEMORY_FILES = (
+    ("memory.max", "memory.current"),
+    ("memory.high", "memory.current"),  # above it, the kernel slows processes down until they miss their deadlines
+    ("memory.limit_in_bytes", "memory.usage_in_bytes"),
+)
 _V1_UNLIMITED = 1 << 60  # version 1 says "no limit" with a number near 2^63
 
 
@@ -134,7 +139,7 @@ def _groups(root: Path, controller: str) -> Iterator[Path]:
 def _memory_of_groups(root: Path) -> list[tuple[int, str]]:
     found = []
     for group in dict.fromkeys(_groups(root, "memory")):
-        for limit, used in (("memory.max", "memory.current"), ("memory.limit_in_bytes", "memory.usage_in_bytes")):
+        for limit, used in _MEMORY_FILES:
             if (most := _number(group / limit)) is not None:
                 kept = (_number(group / used) or 0) - _reclaimable(group)
                 found.append((max(most - kept, 0), str(group / limit)))

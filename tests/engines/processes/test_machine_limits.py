@@ -45,6 +45,13 @@ def test_the_process_limit_of_a_user_does_not_apply_to_root(machine, monkeypatch
     assert machine.read().processes == 32768 - 768
 
 
+def test_memory_high_is_a_limit(machine):
+    machine.put("proc/self/cgroup", "0::/\n")
+    for name, value in {"max": "max", "high": 3 * GB, "current": GB}.items():
+        machine.put(f"sys/fs/cgroup/memory.{name}", f"{value}\n")
+    assert machine.read().memory == 2 * GB
+
+
 @pytest.mark.parametrize("path", ["", "a/b"], ids=["in a container", "on the host"])
 def test_limits_of_a_control_group_of_version_2_are_read(machine, path):
     machine.put("proc/self/cgroup", "0::/a/b\n")
