@@ -3,7 +3,7 @@ VENV ?= .venv
 BIN := $(VENV)/bin
 BASE ?= p2p-labeldp-base
 
-.PHONY: help install versions demo docs check test test-oldest lint types soak soak-containers clean
+.PHONY: help install versions demo docs check test test-oldest lint types soak soak-sites soak-containers clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -50,6 +50,9 @@ test: lint types  ## style, types and all tests
 
 soak: install  ## kills real peers and learners 200 times during rounds; about 15 minutes
 	$(BIN)/python tests/network/killing.py --kills 200
+
+soak-sites: install  ## 100 studies of twenty sites in network namespaces, with random faults; needs root and hours
+	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m sites.twenty --studies 100 --faults 2 --least 15 --phase 8
 
 soak-containers: install  ## kills, pauses and disconnects 20 containers during rounds; needs Docker, and root to make a base; about 15 minutes
 	[ "$(BASE)" != p2p-labeldp-base ] || docker image inspect $(BASE) > /dev/null 2>&1 || configs/deploy/make-base $(BASE)

@@ -38,6 +38,7 @@ MINIMUM_BLOCKS = {
     "docs/mechanisms.md": 4,
     "docs/python.md": 5,
     "docs/rounds.md": 2,
+    "docs/sites.md": 1,
     "docs/tutorial.md": 12,
     "docs/updates.md": 5,
 }

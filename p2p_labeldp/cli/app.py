@@ -4,6 +4,7 @@
     0             the result is on stdout
     1             a check found a fault (`verify`, `doctor`, ...), or something failed that the user did not cause
     2             wrong usage or input; nothing was started
+    3, 4, 5, 143  a study ended without a report; `sites.endings` has these
     130           interrupted
 
 Every error is one line on stderr.
@@ -21,6 +22,7 @@ import typer
 import p2p_labeldp
 from p2p_labeldp.cli import (
     account,
+    admit,
     audit,
     compare,
     configs,
@@ -30,6 +32,8 @@ from p2p_labeldp.cli import (
     enrol,
     examples,
     federate,
+    invite,
+    join,
     keygen,
     learner,
     look,
@@ -38,6 +42,7 @@ from p2p_labeldp.cli import (
     peer,
     plan,
     predict,
+    relay,
     report,
     run,
     shard,
@@ -83,6 +88,10 @@ app.command("plan", help=plan.HELP)(plan.command)
 app.command("audit", help=audit.HELP)(audit.command)
 app.command("learner", cls=Watchable, help=learner.HELP)(learner.command)
 app.command("peer", help=peer.HELP)(peer.command)
+app.command("invite", help=invite.HELP)(invite.command)
+app.command("join", help=join.HELP)(join.command)
+app.command("admit", help=admit.HELP)(admit.command)
+app.command("relay", help=relay.HELP)(relay.command)
 app.add_typer(deploy.app, name="deploy")
 app.command("shard", help=shard.HELP)(shard.command)
 app.command("keygen", help=keygen.HELP)(keygen.command)

@@ -1,4 +1,4 @@
-"""``doctor``: how many peers this machine can run."""
+"""``doctor``: how many peers this machine can run, or whether it can take part in a study."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ import json
 from typing import TYPE_CHECKING, Annotated
 
 import typer
+
+from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.processes.capacity import Capacity
@@ -16,11 +18,14 @@ HELP = """Show how many peers this machine can run.
 Each peer counts as one process. Memory and processes are those that are free now on this machine, or in the container
 or control group (version 1 or 2) of this process. Cores set no limit: with more peers a round only takes longer.
 
+With an invitation it tests the clock and the connections to learner and relays instead. This commits to nothing.
+
 Example:
 
 \b
     p2p-labeldp doctor
     p2p-labeldp doctor --peers 1000   # exit status 1 if they don't fit
+    p2p-labeldp doctor heart.invite   # exit status 1 if a test fails
 """
 
 NOT_ENOUGH = 1
@@ -29,8 +34,17 @@ NOT_ENOUGH = 1
 def command(
     peers: Annotated[int | None, typer.Option(metavar="N", help="Check whether so many can run.", min=1)] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print everything as one JSON object.")] = False,
+    file: Annotated[str | None, typer.Argument(metavar="[INVITATION]", help="File that `invite` wrote.")] = None,
+    state: Annotated[
+        str | None, typer.Option(metavar="DIR", help="State of `join`: also list the codes of the sites that it knows.")
+    ] = None,
 ) -> int:
     """See ``HELP``."""
+    if file is not None:
+        return _study(file, state, as_json=as_json)
+    if state is not None:
+        raise ConfigurationError("given without an invitation; add its file", field="--state")
+
     from dataclasses import asdict
 
     from p2p_labeldp.engines.processes import capacity, machine_limits
@@ -46,6 +60,25 @@ def command(
     if not enough:
         typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {fits.bound_by} for {fits.peers:,}", err=True)
     return 0 if enough else NOT_ENOUGH
+
+
+def _study(file: str, state: str | None, *, as_json: bool) -> int:
+    import asyncio
+    from pathlib import Path
+
+    from p2p_labeldp.cli import study_doctor
+    from p2p_labeldp.cli.options.study import printable
+    from p2p_labeldp.sites import invitation, site_state
+
+    invited = invitation.read(file)
+    listed = [] if state is None else study_doctor.admitted(site_state.site_list(Path(state), invited))
+    found = asyncio.run(study_doctor.checks(invited)) + listed
+    if as_json:
+        typer.echo(json.dumps({"checks": [{"check": name, "ok": ok, "text": text} for name, ok, text in found]}))
+    else:
+        for name, ok, text in found:
+            typer.echo(printable(f"{name:<9} {'ok' if ok else 'FAILED':<7} {text}"))
+    return 0 if all(ok for _, ok, _ in found) else NOT_ENOUGH
 
 
 def _lines(found: Limits, fits: Capacity) -> list[str]:

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import sys
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from p2p_labeldp.cli.options import study
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, dashboard_at
 from p2p_labeldp.cli.options.dashboard import say as say_aloud
 from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.errors import ConfigurationError
 
+if TYPE_CHECKING:
+    from p2p_labeldp.network.store import Store
+
+LISTEN = "127.0.0.1:7800"
 HELP = """Open one round and train on its reports.
 
 The clusters are fitted to the features of the configured data set, which are public. The labels come from the peers.
@@ -26,6 +31,9 @@ create` writes both files; it needs the same configuration and key.
 With --key the learner saves its round in a state file. After a crash, start the same command again: the round goes on,
 and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete.
 
+With an invitation (NAME.invite) it is the learner of a study among organisations: it keeps the lobby, starts by the
+invitation's rule and repeats void rounds. That needs --key and --out. After SIGTERM the same command continues.
+
 Examples:
 
 \b
@@ -34,16 +42,21 @@ Examples:
     p2p-labeldp learner by-hand --dashboard
     p2p-labeldp manifest create by-hand --key learner.key --out round.manifest
     p2p-labeldp learner by-hand --key learner.key --manifest round.manifest
+    p2p-labeldp learner heart.invite --key learner.key --out heart
 """
 
 
 def command(
     configuration: Annotated[
-        str, typer.Argument(metavar="[NAME|PATH]", help="Configuration of the round.")
+        str, typer.Argument(metavar="[NAME|PATH]", help="Configuration of the round, or an invitation.")
     ] = "by-hand",
     listen: Annotated[
-        str, typer.Option(metavar="HOST:PORT", help="Address at which peers reach the learner.")
-    ] = "127.0.0.1:7800",
+        str | None,
+        typer.Option(
+            metavar="HOST:PORT",
+            help=f"Address at which peers reach the learner. Default: {LISTEN}, or that of the invitation.",
+        ),
+    ] = None,
     key: Annotated[
         str | None, typer.Option(metavar="FILE", help="Key file, made by keygen. Default: a new key.")
     ] = None,
@@ -83,6 +96,25 @@ def command(
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
 ) -> None:
     """See ``HELP``."""
+    if configuration.endswith(study.SUFFIX):
+        from p2p_labeldp.cli import study_learner
+        from p2p_labeldp.sites import invitation
+
+        unused = {"--manifest": manifest, "--set": overrides, "--operator": operator, "--dashboard": dashboard}
+        for option, value in (unused | {"--tls-authority": tls_authority}).items():
+            if value:
+                raise ConfigurationError("given, but a study does not use it; leave it out", field=option)
+        if key is None or out is None:
+            raise ConfigurationError(
+                "missing; a study needs --key FILE and --out DIR", field="--out" if key else "--key"
+            )
+        invited, shown = invitation.read(configuration), study.Lines(as_json=as_json or log_json, quiet=quiet)
+        keys = study.keys_in(key, role="learner", ids=[invited.learner])
+        host, port, tls = study.listener(invited.study.learner, listen, tls_certificate, tls_key)
+        with closing(_store(key, state, used, new_state=new_state)) as store:
+            at = bind_of(bind) or host, port, tls
+            raise typer.Exit(shown.end(study_learner.run(invited, keys=keys, store=store, at=at, out=out, lines=shown)))
+
     from p2p_labeldp import config
 
     chosen = config.load(configuration, overrides or [])
@@ -90,14 +122,13 @@ def command(
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.cli.manifest import proposal_in
-    from p2p_labeldp.network import store
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret, secure
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result, run_directory
 
-    host, port = parse_place(listen, field="--listen")
+    host, port = parse_place(LISTEN if listen is None else listen, field="--listen")
     if key is None and (state is not None or new_state):
         raise ConfigurationError(
             "given without --key; a state file belongs to a key, so add --key FILE", field="--state"
@@ -120,13 +151,7 @@ def command(
         directory = None if out is None else stack.enter_context(run_directory.claimed(out))
         kept = None
         if key is not None:
-            kept = store.open_beside(
-                Path(key),
-                peer_id=keys_of(key)[1],
-                state=None if state is None else Path(state),
-                used=None if used is None else Path(used),
-                new_state=new_state,
-            )
+            kept = _store(key, state, used, new_state=new_state)
             stack.callback(kept.close)
         page = stack.enter_context(
             dashboard_at(dashboard, title=configuration, kind="learner", say=lines.say if log_json else say_aloud)
@@ -157,3 +182,16 @@ def command(
             result_table.show(done.result, title=f"{configuration}, with peers of their own", file=sys.stdout)
         if kept is not None:
             kept.forget()
+
+
+def _store(key: str, state: str | None, used: str | None, *, new_state: bool) -> Store:
+    from p2p_labeldp.cli.keygen import keys_of
+    from p2p_labeldp.network import store
+
+    return store.open_beside(
+        Path(key),
+        peer_id=keys_of(key)[1],
+        state=None if state is None else Path(state),
+        used=None if used is None else Path(used),
+        new_state=new_state,
+    )

@@ -13,6 +13,7 @@ import random
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
+from typing import Protocol
 
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.identity import SigningKey
@@ -47,6 +48,14 @@ Sink = Callable[[Fact], None]
 _log = logging.getLogger(__name__)
 
 
+class Sender(Protocol):
+    """Sends the requests of a host, as ``HttpClient`` does."""
+
+    traffic: Traffic
+
+    async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes: ...
+
+
 class Host:
     """Connects one state machine to the network, the clock and the disk.
 
@@ -63,13 +72,13 @@ class Host:
         self,
         *,
         key: SigningKey,
-        client: HttpClient,
+        client: Sender,
         sink: Sink,
         store: Sink = lambda _fact: None,
         max_connections: int = 512,
         total_rate: Rate = TOTAL_RATE,
     ) -> None:
-        self.server = HttpServer(key, self._handle, max_connections=max_connections, total_rate=total_rate)
+        self.server = HttpServer(key, self.handle, max_connections=max_connections, total_rate=total_rate)
         self._key = key
         self._client = client
         self._sink = sink
@@ -162,7 +171,8 @@ class Host:
 
     # -- deliver ---------------------------------------------------------------------------------------------------
 
-    def _handle(self, sender: bytes, body: bytes) -> bytes:
+    def handle(self, sender: bytes, body: bytes) -> bytes:
+        """Returns the reply to a message whose sender is verified."""
         message = wire.decode(body)
         if self._machine is None or self._broken is not None:
             return wire.encode(Refusal("not_ready", retry=True))

@@ -41,6 +41,9 @@ KEPT = {one for one in vars(kept).values() if isinstance(one, type) and one.__mo
 EFFECTS = {effects.Address, *typing.get_args(effects.Effect)}  # from a machine to its host, in memory
 
 READ_ELSEWHERE = {
+    "sites/invitation.py": "an invitation in a file of the user's; tests/sites/test_commands.py",
+    "sites/messages.py": "messages and records of a study; tests/sites/test_records.py",
+    "sites/saved.py": "the party's own state; tests/sites/test_studies.py",
     "data/datasets/formats.py": "data sets with a known checksum; tests/data/datasets/test_formats.py",
     "data/user_tables/column_readings.py": "a run's own directory; tests/data/user_tables/test_column_readings.py",
     "studies/accountant.py": "an account in a file of the user's; tests/studies/test_accountant.py",

@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from types import TracebackType
+from typing import Self
 
 import aiohttp
 
@@ -64,6 +65,7 @@ class HttpClient:
         max_body_bytes: Longest accepted response.
         local_host: Address to connect from. By default the system chooses it.
         tls: Use TLS with this context. Without it connections are plain.
+        proxy: URL of an HTTP proxy for all requests.
     """
 
     def __init__(
@@ -76,6 +78,7 @@ class HttpClient:
         max_body_bytes: int = MAX_BODY_BYTES,
         local_host: str | None = None,
         tls: ssl.SSLContext | None = None,
+        proxy: str | None = None,
     ) -> None:
         if max_connections < 1:
             raise ConfigurationError(f"{max_connections} given; 1 or more are possible", field="max_connections")
@@ -84,10 +87,11 @@ class HttpClient:
         self._max_body = max_body_bytes
         self._local_host = local_host
         self._tls = tls
+        self._proxy = proxy
         self._connections = ConnectionLimit(in_all=max_connections, to_one=to_one, apart=apart)
         self._session: aiohttp.ClientSession | None = None  # created by the first request: it needs the running loop
 
-    async def __aenter__(self) -> HttpClient:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(
@@ -152,6 +156,7 @@ class HttpClient:
             longest=self._max_body,
             tls=self._tls,
             session=self._session,
+            proxy=self._proxy,
         )
         try:
             verified = verify_response(

@@ -74,6 +74,7 @@ async def post(
     local_host: str | None = None,
     tls: ssl.SSLContext | None = None,
     session: aiohttp.ClientSession | None = None,
+    proxy: str | None = None,
 ) -> Answer:
     """Sends one POST and reads the response. The caller limits the time.
 
@@ -87,6 +88,7 @@ async def post(
         local_host: Address to connect from. Used only without ``session``.
         tls: Use TLS with this context. Without it the connection is plain.
         session: Made by ``open_session``. By default one is made for this request.
+        proxy: URL of an HTTP proxy to connect through.
 
     Raises:
         Unreadable: There was no response, or one that is not accepted.
@@ -94,11 +96,15 @@ async def post(
     """
     if session is None:
         async with open_session(local_host=local_host) as own:
-            return await post(host, port, path, fields, body, longest=longest, tls=tls, session=own)
+            return await post(host, port, path, fields, body, longest=longest, tls=tls, session=own, proxy=proxy)
     url = _url("http" if tls is None else "https", host, port, path)
     try:
-        async with session.post(url, data=body, headers=fields, allow_redirects=False, ssl=tls or True) as response:
+        async with session.post(
+            url, data=body, headers=fields, allow_redirects=False, ssl=tls or True, proxy=proxy
+        ) as response:
             return await _read(response, longest)
+    except aiohttp.ClientHttpProxyError as exc:  # its text has the proxy's URL, which can contain a password
+        raise Unreadable(f"the proxy answered with status {exc.status}") from exc
     except aiohttp.ClientError as exc:
         if isinstance(exc, OSError):
             raise

@@ -27,7 +27,7 @@ import math
 import socket
 import ssl
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import cast
 
@@ -92,7 +92,8 @@ class HttpServer:
     Args:
         key: Signs every response.
         handler: Gets the sender's id and the body of each verified request, and returns the body of the response. A
-            ``ProtocolError`` becomes a 4xx response, any other exception a 500. Neither stops the server.
+            ``ProtocolError`` becomes a 4xx response, any other exception a 500. Neither stops the server. A
+            coroutine function can keep the request waiting, and has to limit that time itself.
         wall_clock: Returns Unix seconds.
         allowed_skew_seconds: Largest accepted difference between a sender's clock and ours.
         max_body_bytes: Longest accepted body.
@@ -109,7 +110,7 @@ class HttpServer:
     def __init__(
         self,
         key: SigningKey,
-        handler: Handler,
+        handler: Handler | Callable[[bytes, bytes], Awaitable[bytes]],
         *,
         wall_clock: Callable[[], float] = time.time,
         allowed_skew_seconds: float = ALLOWED_SKEW_SECONDS,
@@ -246,6 +247,8 @@ class HttpServer:
             self.traffic.messages_received += 1
             self.traffic.bytes_received += len(body)
             reply = self._handler(sender.peer_id, body)
+            if isinstance(reply, Awaitable):
+                reply = await reply
             if len(reply) > MAX_BODY_BYTES:
                 raise ValueError(f"reply of {len(reply)} bytes; at most {MAX_BODY_BYTES} can be sent")
         except Unfit as unfit:

@@ -1,0 +1,63 @@
+"""``admit``: adds a site to the site list of a study, or removes one."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from p2p_labeldp.cli.options.study import InvitationFile, KeyFile, keys_in
+from p2p_labeldp.errors import ConfigurationError
+
+HELP = """Admit a site to a study, by the code that it reads out.
+
+Call the site at a number that you already had. Never take a code from a mail or from a caller: anyone with the
+invitation can apply under any name. The learner and the site's `join` must be running. The signed site list is saved
+next to the key.
+
+Examples:
+
+\b
+    p2p-labeldp admit K7QF2-M9DXR heart.invite --key office.key --site Graz
+    p2p-labeldp admit --remove Graz heart.invite --key office.key
+"""
+
+
+def command(
+    code: Annotated[str, typer.Argument(metavar="CODE", help="The site's code; with --remove, its name.")],
+    file: InvitationFile,
+    key: KeyFile,
+    site: Annotated[
+        str | None, typer.Option(metavar="NAME", help="Site that you called. A code of another name is refused.")
+    ] = None,
+    remove: Annotated[bool, typer.Option("--remove", help="Remove the site from later rounds.")] = False,
+) -> None:
+    """See ``HELP``."""
+    import asyncio
+
+    from p2p_labeldp.sites import codes, invitation, office
+    from p2p_labeldp.sites.endings import counted
+    from p2p_labeldp.sites.services import ServiceClient
+    from p2p_labeldp.sites.site_list import SiteList
+
+    invited = invitation.read(file)
+    study, keys = invited.study, keys_in(key, role="office", ids=[invited.office])
+    if remove and code not in study.sites:
+        raise ConfigurationError(f"{code!r} given; the sites are {', '.join(study.sites)}", field="--remove")
+
+    async def enter() -> str:
+        async with ServiceClient(study.learner, invited.learner, keys) as learner:
+            name, envelope, done = code, b"", "removed"
+            if not remove:
+                envelope, found = await office.application_with(codes.typed(code, field="CODE"), invited, learner)
+                where = "no open port" if found.place is None else f"{found.place.host}:{found.place.port}"
+                name, done = found.name, f"admitted ({counted(len(found.peers), 'row')}, {where})"
+            if site not in (None, name):
+                raise ConfigurationError(f"{site!r} given, but the code is for {name}; nothing changed", field="--site")
+            sites = await office.enter(
+                name, envelope, sites=SiteList(invited), key_file=Path(key), keys=keys, learner=learner
+            )
+            return f"{name} is {done}: {len(sites.sites)} of {len(study.sites)}"
+
+    typer.echo(asyncio.run(enter()))

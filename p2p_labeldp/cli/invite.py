@@ -1,0 +1,42 @@
+"""``invite``: signs the invitation to a study."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from p2p_labeldp.cli.options.study import SUFFIX, KeyFile, keys_in
+from p2p_labeldp.errors import ConfigurationError
+
+HELP = """Sign the invitation to a study among organisations.
+
+STUDY is a TOML file with the sites, columns, start rule, learner and relays; docs/sites.md has an example. The
+invitation contains its whole text and no secret. Send it to all parties. Tell the study code only by telephone, when a
+site calls you: a code that comes with the file proves nothing.
+
+Example:
+
+\b
+    p2p-labeldp invite heart.toml --key office.key --out heart.invite
+"""
+
+
+def command(
+    description: Annotated[str, typer.Argument(metavar="STUDY", help="Description of the study.")],
+    key: KeyFile,
+    out: Annotated[str, typer.Option(metavar="FILE", help=f"New file, whose name ends in {SUFFIX}.")],
+) -> None:
+    """See ``HELP``."""
+    from p2p_labeldp.cli.output import new_file
+    from p2p_labeldp.sites import codes, guarantee, invitation, office
+
+    if not out.endswith(SUFFIX):
+        raise ConfigurationError(f"{out!r} given; the name must end in {SUFFIX}", field="--out")
+    text = office.invite(Path(description), keys_in(key))
+    made = invitation.opened(text)
+    new_file.write(out, text.encode(), mode=0o644, field="--out")
+    typer.echo(f'{out}: "{made.study.title}", {len(made.study.sites)} sites')
+    typer.echo("\n".join(guarantee.sentences(made)))
+    typer.echo(f"Study code, to read out by telephone: {codes.code_of(made.digest)}")

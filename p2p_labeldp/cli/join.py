@@ -1,0 +1,133 @@
+"""``join``: runs one site of a study."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.policy import MaxEpsilon, MaxLocalEpsilon
+from p2p_labeldp.cli.options.study import InvitationFile, Lines
+from p2p_labeldp.cli.options.tls import Bind, bind_of
+from p2p_labeldp.errors import ConfigurationError, PrivacyError, renaming_field
+
+if TYPE_CHECKING:
+    from p2p_labeldp.sites.invitation import Invitation
+
+HELP = """Take part in a study with the rows of a table.
+
+The command asks for the study code. Call the office for it, at a number that you already had. It then shows a site
+code; read that out when the office calls back. Leave the command running: it waits for the other sites, for days if
+necessary. After a restart, the same command continues. Labels leave only flipped and encrypted; the features that the
+invitation lists go to the learner as they are.
+
+Outgoing connections are enough if the study has a relay. HTTPS_PROXY is used.
+
+\b
+Exit status:
+    0    reported
+    1    local fault; repair it and run the same command
+    2    invalid input
+    3    no report, labels free
+    4    no report, labels spent
+    5    refused by this site's limits, ledger or checks
+    143  stopped by a signal; the same command continues
+
+Example:
+
+\b
+    p2p-labeldp join heart.invite patients.csv --site Graz
+"""
+
+
+def command(
+    file: InvitationFile,
+    table: Annotated[str, typer.Argument(metavar="TABLE", help="Table with one row for each person.")],
+    site: Annotated[str, typer.Option(metavar="NAME", help="Name of this site in the invitation.")],
+    code: Annotated[str | None, typer.Option("--code", metavar="CODE", help="Study code. Default: ask.")] = None,
+    state: Annotated[
+        str | None, typer.Option(metavar="DIR", help="Directory for key, ledgers and receipts. Default: TABLE.site.")
+    ] = None,
+    listen: Annotated[
+        str | None, typer.Option(metavar="HOST:PORT", help="Open port for other sites. Default: use only relays.")
+    ] = None,
+    bind: Bind = None,
+    max_epsilon: MaxEpsilon = None,
+    max_local_epsilon: MaxLocalEpsilon = None,
+    max_colluder_epsilon: Annotated[
+        float | None, typer.Option(metavar="E", help="Largest epsilon against the learner with one site.")
+    ] = None,
+    sheet: data_source.Sheet = None,
+    separator: data_source.Separator = None,
+    decimal: data_source.Decimal = None,
+    encoding: data_source.Encoding = None,
+    as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False,
+) -> int:
+    """See ``HELP``."""
+    import asyncio
+
+    from p2p_labeldp.data import user_tables
+    from p2p_labeldp.network.stop_signals import Stopping
+    from p2p_labeldp.protocol.address import parse_place
+    from p2p_labeldp.protocol.messages import Place
+    from p2p_labeldp.sites import guarantee, invitation, site_state
+    from p2p_labeldp.sites.endings import Ending, Exit, counted
+    from p2p_labeldp.sites.site import take_part
+    from p2p_labeldp.sites.table import examples_of
+
+    invited, lines = invitation.read(file), Lines(as_json=as_json)
+    study, directory = invited.study, Path(state or f"{table}.site")
+    if site not in study.sites:
+        raise ConfigurationError(f"{site!r} given; the invitation has {', '.join(study.sites)}", field="--site")
+    if listen is None and (bind is not None or not study.relays):
+        raise ConfigurationError("missing; --bind and a study without a relay need HOST:PORT", field="--listen")
+    if decimal not in (None, ".", ","):
+        raise ConfigurationError(f"{decimal!r} given; . or , is possible", field="--decimal")
+    place, bound = None if listen is None else Place(*parse_place(listen, field="--listen")), bind_of(bind)
+    if code is not None or not site_state.confirmed(directory, invited):
+        _check_code(code, invited)
+    choices = user_tables.Choices(sheet=sheet, separator=data_source.separator_of(separator), encoding=encoding)
+    with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):
+        examples = examples_of(user_tables.read(table, choices=choices, label=study.label), study, decimal)
+    lines.say(f'"{study.title}": {counted(len(examples), "row")} of {table}')
+    lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
+    for sentence in guarantee.sentences(invited):
+        lines.say(sentence)
+
+    async def run() -> Ending:
+        with site_state.opened(directory, invited, examples) as kept, renaming_field({"address": "--listen"}):
+            return await take_part(kept, name=site, place=place, bind=bound, say=lines.say, stopped=stopping.event())
+
+    try:
+        _check_limit("--max-epsilon", max_epsilon, study.epsilon)
+        _check_limit("--max-local-epsilon", max_local_epsilon, invited.local_epsilon)
+        _check_limit("--max-colluder-epsilon", max_colluder_epsilon, invited.local_epsilon)
+        with Stopping() as stopping:
+            return lines.end(asyncio.run(run()))
+    except PrivacyError as exc:
+        return lines.end(Ending(Exit.REFUSED, f"refused: {exc}. Nothing was sent"))
+
+
+def _check_code(given: str | None, invited: Invitation) -> None:
+    """Stops unless the user knows the invitation's code. The right code is never shown, so that it is not copied."""
+    from p2p_labeldp.sites import codes
+
+    if given is None:
+        typer.echo("Call the office at a number that you already had. Use no code that came with the file.", err=True)
+        typer.echo("Study code: ", err=True, nl=False)
+        given = sys.stdin.readline(100).strip()
+    if codes.typed(given, field="--code") != codes.code_of(invited.digest):
+        raise ConfigurationError(
+            f"{given!r} is not the code of this file; if it is typed correctly, the file is forged: tell the office",
+            field="--code",
+        )
+
+
+def _check_limit(option: str, limit: float | None, epsilon: float) -> None:
+    if limit is not None and not limit >= 0:
+        raise ConfigurationError(f"{limit} given; 0 or more is needed", field=option)
+    if limit is not None and epsilon > limit:
+        raise PrivacyError(f"the study has epsilon {epsilon:.4g}, above {option} {limit:g}")

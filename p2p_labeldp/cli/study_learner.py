@@ -1,0 +1,63 @@
+"""``learner INVITATION``: runs the learner of a study."""
+
+from __future__ import annotations
+
+import ssl
+from pathlib import Path
+
+from p2p_labeldp.cli.options.study import Lines
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.experiment import keep
+from p2p_labeldp.network import event_loop
+from p2p_labeldp.network.stop_signals import Stopping
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.results import run_directory
+from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.sites import result
+from p2p_labeldp.sites.endings import Ending, Exit, counted, first_of
+from p2p_labeldp.sites.invitation import Invitation
+from p2p_labeldp.sites.learner import Learner
+from p2p_labeldp.sites.learner_round import LearnerRound
+
+
+def run(
+    invited: Invitation, *, keys: Keys, store: Store, at: tuple[str, int, ssl.SSLContext | None], out: str, lines: Lines
+) -> Ending:
+    """Runs the study and saves its result in ``out``. ``at`` has host, port and TLS settings."""
+    learner = Learner(invited, keys, store, lines.say)
+
+    async def serve() -> LearnerRound | None:
+        await learner.server.start(at[0], at[1], tls=at[2])
+        try:
+            return await first_of(learner.run(), stopping.event().wait())
+        finally:
+            await learner.server.close()
+
+    def save(last: LearnerRound, directory: RunDirectory) -> Ending:
+        collected, facts = last.close()
+        if not collected.reports:
+            return Ending(Exit.SPENT, "no result: a round began, and no site sent a report")
+        done = result.run_of(invited, collected, facts, keys, learner.server.traffic)
+        keep(done, directory)
+        learner.progress.change(saved_in=str(Path(out).absolute()))
+        store.forget()
+        for note in done.result.notes:
+            lines.say(note)
+        sites = last.agreed.line_up.sites
+        reported = {sites.sites[sites.site_of[peer]].name for peer in last.collector.reports}
+        absent = ", ".join(name for name in invited.study.sites if name not in reported)
+        line = f"{counted(len(collected.reports), 'report')} from {counted(len(reported), 'site')}, saved in {out}"
+        return Ending(Exit.REPORTED, f"{line}. None from {absent}" if absent else line)
+
+    with Stopping() as stopping, run_directory.claimed(out) as directory:
+        try:
+            if (last := event_loop.run(serve())) is not None:
+                return save(last, directory)
+        except OSError as exc:
+            safe = f"Accepted reports are safe in {str(store.path)!r}"
+            return Ending(Exit.FAULT, f"failed: {exc}. {safe}. Repair that, and run the same command")
+    if stopping.asked:
+        return Ending(Exit.STOPPED, "stopped by a signal. Sites keep waiting; the same command continues")
+    if void := len(learner.progress.now.void):
+        return Ending(Exit.SPENT, f"no result: the last day has passed, after {counted(void, 'void round')}")
+    return Ending(Exit.FREE, "no result: too few sites were present until the last day. No label is spent")

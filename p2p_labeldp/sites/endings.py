@@ -1,0 +1,67 @@
+"""How a study ends for a site or the learner: exit status and last line."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from enum import IntEnum
+from typing import TypeAlias, TypeVar
+
+import msgspec
+
+T = TypeVar("T")
+Say: TypeAlias = Callable[[str], None]
+"""Shows a line to the user. The line can contain text of other parties."""
+
+
+class Exit(IntEnum):
+    """Exit statuses. As for every command, 2 is invalid input."""
+
+    REPORTED = 0
+    FAULT = 1
+    FREE = 3
+    SPENT = 4
+    REFUSED = 5
+    STOPPED = 143
+
+
+class Ending(msgspec.Struct, frozen=True):
+    """Exit status, and a line that says what happened, whether labels are spent, and what to do."""
+
+    status: Exit
+    line: str
+
+
+def counted(number: int, thing: str) -> str:
+    """Returns ``1 row`` or ``2 rows``."""
+    return f"{number} {thing}{'' if number == 1 else 's'}"
+
+
+async def first_of(work: Awaitable[T], *others: Awaitable[object]) -> T | None:
+    """Returns the result of ``work``, or None if one of the others ends first. Raises what any of them raises."""
+    main = asyncio.ensure_future(work)
+    tasks = [main, *map(asyncio.ensure_future, others)]
+    try:
+        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        for task in done:
+            task.result()
+        return main.result() if main in done else None
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+
+class Changes:
+    """Shows a group of lines only when it differs from the last one, so that days of waiting give a short log."""
+
+    def __init__(self, say: Say) -> None:
+        self._say = say
+        self.lines: tuple[str, ...] = ()
+
+    def __call__(self, *lines: str) -> None:
+        """Shows the lines if they are new."""
+        if lines != self.lines:
+            self.lines = lines
+            for line in lines:
+                self._say(line)

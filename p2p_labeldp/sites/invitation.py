@@ -1,0 +1,154 @@
+"""The invitation: the office's description of a study, a table ``[added]``, and a last line with the signature.
+
+It is TOML and has no secret. Anyone can sign one, so a site accepts it only with the study code (``codes``).
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import re
+import reprlib
+import tomllib
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated, Any, TypeVar
+
+import msgspec
+import numpy as np
+from msgspec import Meta
+
+from p2p_labeldp.crypto.envelope import OVERHEAD_BYTES
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.errors import ConfigurationError, ProtocolError
+from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
+from p2p_labeldp.sites.study import MAX_CLUSTERS, Part, Study
+
+KIND = "invitation"
+PROTOCOL = 1
+MAX_BYTES = 1 << 19
+FIELD = "INVITATION"
+_SIGNATURE = '\nsignature = "'
+
+T = TypeVar("T")
+HexId = Annotated[str, Meta(pattern=r"\A[0-9a-f]{64}\Z")]
+
+
+class Added(Part, frozen=True, kw_only=True):
+    """Values that ``invite`` adds. ``random`` keeps others from preparing two invitations with the same code."""
+
+    protocol: int
+    random: str
+    learner: HexId
+    relays: tuple[HexId, ...]
+    flip_probability: float
+    centres: Annotated[list[list[float]], Meta(max_length=MAX_CLUSTERS)]
+    """Centres of the clusters. The range of each feature is scaled to 0 to 1."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Invitation:
+    """An invitation with a valid signature. ``digest`` identifies the study; the other bytes are ids."""
+
+    digest: bytes
+    study: Study
+    office: bytes
+    learner: bytes
+    relays: tuple[bytes, ...]
+    flip_probability: float
+    clustering: Clustering
+
+    @property
+    def local_epsilon(self) -> float:
+        """Epsilon that holds whatever all other parties do."""
+        return local_epsilon(self.flip_probability, len(self.study.classes))
+
+
+def text_of(file: str | Path, field: str) -> str:
+    """Reads a short text file. Line ends do not matter, because mail programs change them."""
+    try:
+        with open(file, encoding="utf-8-sig") as opened:
+            text = opened.read(MAX_BYTES + 1)
+    except (OSError, ValueError) as exc:
+        why = getattr(exc, "strerror", "no UTF-8 text")
+        raise ConfigurationError(f"{str(file)!r} can't be read: {why}", field=field) from exc
+    if len(text) > MAX_BYTES:
+        raise ConfigurationError(f"{str(file)!r} is too long; {MAX_BYTES} characters are possible", field=field)
+    return text
+
+
+def study_in(text: str) -> Study:
+    """Parses the office's description of a study."""
+    return _converted(_toml(text), Study)
+
+
+def sign(description: str, added: Added, keys: Keys) -> str:
+    """Returns the text of an invitation."""
+    values = (f"{key} = {json.dumps(value)}" for key, value in msgspec.structs.asdict(added).items())
+    text = "\n".join([description.rstrip(), "", "[added]", *values])
+    return f'{text}{_SIGNATURE}{keys.sign(KIND, text.encode())[:OVERHEAD_BYTES].hex()}"\n'
+
+
+def read(file: str | Path) -> Invitation:
+    """Reads and verifies the file of an invitation."""
+    return opened(text_of(file, FIELD))
+
+
+def opened(text: str) -> Invitation:
+    """Verifies and parses an invitation.
+
+    Raises:
+        ConfigurationError: It was changed, or describes an impossible study.
+    """
+    body, _, signature = text.rstrip().rpartition(_SIGNATURE)
+    try:
+        envelope = bytes.fromhex(signature.removesuffix('"')) + body.encode()
+        signed = Keys.verify(KIND, envelope)
+        tree = _toml(signed.payload.decode())
+    except (ValueError, ProtocolError) as exc:
+        raise ConfigurationError(
+            "the file is not signed, or was changed; ask the office for the file that `invite` wrote", field=FIELD
+        ) from exc
+    more = tree.pop("added", {})
+    if isinstance(more, dict) and (protocol := more.get("protocol")) != PROTOCOL:
+        raise ConfigurationError(
+            f"protocol {reprlib.repr(protocol)} given; this version has {PROTOCOL}, install the office's", field=FIELD
+        )
+    study, added = _converted(tree, Study), _converted(more, Added)
+    if len(added.relays) != len(study.relays) or added.learner in (*added.relays, signed.peer_id.hex()):
+        raise ConfigurationError(
+            "the learner's key is also that of the office or a relay; other parties must run these", field="learner.id"
+        )
+    check_flip_probability(added.flip_probability, len(study.classes))
+    low, high = np.array([feature.range for feature in study.features.values()]).T
+    centres = {"centroids": added.centres, "cluster_of_centroid": range(len(added.centres))}
+    return Invitation(
+        digest=hashlib.sha256(envelope).digest(),
+        study=study,
+        office=signed.peer_id,
+        learner=bytes.fromhex(added.learner),
+        relays=tuple(map(bytes.fromhex, added.relays)),
+        flip_probability=added.flip_probability,
+        clustering=Clustering.from_payload({"mean": low, "scale": high - low, **centres}),
+    )
+
+
+def _toml(text: str) -> dict[str, Any]:
+    try:
+        return tomllib.loads(text)
+    except (ValueError, RecursionError) as exc:
+        raise ConfigurationError(f"the file is no TOML: {exc}", field="study") from exc
+
+
+def _converted(tree: Any, kind: type[T]) -> T:
+    try:
+        return msgspec.convert(tree, kind)
+    except msgspec.ValidationError as exc:
+        why, _, path = str(exc).partition(" - at `$.")
+        for key in re.findall(r"\w+", path):
+            tree = tree.get(key, tree) if isinstance(tree, dict) else tree
+        given = "" if isinstance(tree, dict) else f"{reprlib.repr(tree)} given; "
+        raise ConfigurationError(
+            f"{given}{why[0].lower()}{why[1:200]}; docs/sites.md lists the keys", field=path.rstrip("`") or "study"
+        ) from exc

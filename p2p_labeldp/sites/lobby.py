@@ -1,0 +1,144 @@
+"""The learner's lobby: who is present, roll calls, and the start rule. It has no I/O; times are Unix seconds."""
+
+from __future__ import annotations
+
+import math
+import os
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+import p2p_labeldp
+from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
+from p2p_labeldp.errors import RemoteProtocolError
+from p2p_labeldp.sites import roll_call
+from p2p_labeldp.sites.messages import Hello
+from p2p_labeldp.sites.roll_call import LineUp
+from p2p_labeldp.sites.services import ANSWER_SECONDS
+from p2p_labeldp.sites.site_list import SiteList
+from p2p_labeldp.sites.study import Study
+
+CALL_PULSES = 4  # between two roll calls
+
+
+def call_seconds(study: Study) -> float:
+    """Returns how long a direct call of a roll call waits."""
+    return min(max(study.phase_seconds / 2, 2.0), ANSWER_SECONDS)
+
+
+def absent_after(study: Study) -> float:
+    """Returns the seconds after its last message in which a site counts as present."""
+    return 3 * study.pulse + call_seconds(study)
+
+
+def wrong_clock(ahead: float) -> str:
+    """Describes a clock that is too many seconds ahead of the learner's, or behind it. Empty for other clocks."""
+    if abs(ahead) <= ALLOWED_SKEW_SECONDS:
+        return ""
+    side = "ahead of" if ahead > 0 else "behind"
+    return f"{abs(ahead):.0f} s {side} the learner's ({ALLOWED_SKEW_SECONDS:g} s are allowed)"
+
+
+def moment(at: float) -> str:
+    """Returns a time as all sites can read it."""
+    return f"{datetime.fromtimestamp(at, UTC):%Y-%m-%d %H:%M} UTC"
+
+
+@dataclass(frozen=True, slots=True)
+class Visit:
+    """Last message of a site: its time, the seconds by which the site's clock was ahead, and the site's version."""
+
+    at: float
+    ahead: float
+    version: str
+
+
+class Lobby:
+    """Decides when a round starts, and with which sites."""
+
+    def __init__(self, sites: SiteList) -> None:
+        self.sites = sites
+        self.visits: dict[bytes, Visit] = {}
+        self.call = b""  # the running roll call
+        self.reaches: dict[bytes, bytes] = {}  # signed answers to it
+        self.last: LineUp | None = None  # result of the last roll call
+        self._repeat_from = math.inf  # after a void round, ``least`` sites are enough from this time on
+        self._study = sites.invitation.study
+        self._called = self._next_call = 0.0
+        # Sites that were present when the roll call began. A later one would fail with those that called it too early.
+        self._asked: set[bytes] = set()
+
+    def take_list(self, sites: SiteList, now: float) -> None:
+        """Uses a newer site list. The roll call begins again when all sites can have it."""
+        self.sites, self.call, self._next_call = sites, b"", now + CALL_PULSES * self._study.pulse
+
+    def repeat(self, now: float) -> None:
+        """Opens again after a void round. Missing sites have one phase to come back."""
+        self._next_call, self._repeat_from = now + CALL_PULSES * self._study.pulse, now + self._study.phase_seconds
+
+    def hear(self, site: bytes, hello: Hello, now: float) -> None:
+        """Notes the message of an admitted site."""
+        ahead, before = hello.clock - now, self.visits.get(site)
+        if before is not None and abs(before.ahead - ahead) < 2:  # a message that took longer is no news
+            ahead = max(ahead, before.ahead)
+        self.visits[site] = Visit(now, ahead, hello.version)
+        if self.call and site in self._asked:
+            with suppress(RemoteProtocolError):  # usually the answer to the call before
+                if site in roll_call.open_reaches([hello.reach], self.sites, self.call):
+                    self.reaches[site] = hello.reach
+
+    def seen(self, now: float) -> set[bytes]:
+        """Returns the admitted sites that have sent a message lately."""
+        since = now - absent_after(self._study)
+        return {site for site, visit in self.visits.items() if visit.at >= since and site in self.sites.sites}
+
+    def present(self, now: float) -> set[bytes]:
+        """Returns the sites that could take part now."""
+        return {site for site in self.seen(now) if not wrong_clock(self.visits[site].ahead)}
+
+    def tick(self, now: float) -> LineUp | None:
+        """Begins or ends a roll call. Returns its result if a round starts with it."""
+        study, present = self._study, self.present(now)
+        longest = CALL_PULSES * study.pulse + (3 + len(study.relays)) * ANSWER_SECONDS
+        if not self.call:
+            if now >= self._next_call and len(present) > 1:
+                self.call, self.reaches, self._called, self._asked = os.urandom(16), {}, now, present
+            return None
+        if not present & self._asked <= self.reaches.keys() and now < self._called + longest:
+            return None
+        reaches = roll_call.open_reaches(self.reaches.values(), self.sites, self.call)
+        self.last, self.call = roll_call.line_up(self.sites, reaches), b""
+        self._next_call = now + CALL_PULSES * study.pulse
+        window = max(study.phase_seconds, 2 * longest)  # at least one whole roll call
+        due = now >= self._repeat_from or any(0 <= now - at.timestamp() <= window for at in study.start.latest)
+        enough = len(self.last.members) >= (study.start.least if due else study.start.enough)
+        whole = self.last.members <= present and not self.last.unexplained and now < self._called + 2 * longest
+        return self.last if enough and whole and now <= study.last_start else None
+
+    def headline(self, now: float) -> str:
+        """Returns how many sites are present, and the start rule."""
+        start = self._study.start
+        line = f"{len(self.present(now))} of {len(self._study.sites)} sites present; start with {start.enough}"
+        at = min([self._repeat_from, *(at.timestamp() for at in start.latest if at.timestamp() > now)])
+        return line if at > self._study.last_start else f"{line}, or at {moment(at)} with {start.least} or more"
+
+    def problems(self, now: float, *, apart_from: frozenset[bytes] = frozenset()) -> Iterator[str]:
+        """Returns lines that name the sites that cannot take part, and say why."""
+        sites, seen = self.sites.sites, self.seen(now)
+        if waiting := [name for name in self._study.sites if name not in self.sites.applications]:
+            yield f"not admitted   {', '.join(waiting)}"
+        for site in sorted(sites.keys() - apart_from, key=lambda site: sites[site].name):
+            name, visit, last = sites[site].name, self.visits.get(site), self.last
+            if visit is None or site not in seen:
+                yield f"missing        {name} ({'not seen' if visit is None else f'last seen {moment(visit.at)}'})"
+            elif clock := wrong_clock(visit.ahead):
+                yield f"clock          {name}: {clock}"
+            elif last is not None and site in last.left_out:
+                yield f"left out       {name}: {last.left_out[site]}"
+            elif last is not None and site in last.relayed:
+                yield f"by relay       {name}: {last.relayed[site]}"
+            if last is not None and site in last.unexplained:
+                yield f"awaited        {name}: other sites reach it, but it has not answered the roll call"
+            if visit is not None and visit.version != p2p_labeldp.__version__:
+                yield f"version        {name}: {visit.version}; the learner has {p2p_labeldp.__version__}"

@@ -1,0 +1,232 @@
+"""Messages of a study, and the encoding of its signed records. Every length is checked before bytes are parsed.
+
+    request     reply           between
+    Apply       Listed          site -> learner, until the site is admitted
+    Find        Found           office -> learner
+    Listed      Listed          office or site -> learner or relay; both then have the newer list
+    Hello       Status          site -> learner, in the lobby
+    Cast        Decision        site -> learner, after a round
+    Carry       Data            site -> site or learner, with a message of a peer
+    Leave       Data            site -> learner
+    Ping        Pong            site -> site
+    GetPeers    Peers           site -> site, after the opening
+    Forward     Data            site -> relay, with a letter
+    Fetch       Mail            site -> relay
+    any         No
+
+Between sites, they travel in ``letters``.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Annotated, Any, TypeAlias, TypeVar
+
+import msgspec
+from msgspec import Meta
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import MalformedMessage, RemoteProtocolError
+from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, Cluster, Hash, RecordBytes, Seconds
+from p2p_labeldp.protocol.wire import decode_payload
+from p2p_labeldp.sites.study import MAX_CLUSTERS, MAX_ROWS, MAX_SITES
+
+MAX_BATCH = 256  # letters in one message of a relay
+MAX_FOUND = 8  # applications that claim one code; the office computes the code of each
+MAX_LINES = 4 * MAX_SITES
+MAX_LINE = 6000  # characters; enough for the names of all sites
+
+Text = Annotated[str, Meta(max_length=MAX_LINE)]
+Word = Annotated[str, Meta(max_length=40, pattern=r"\A[0-9A-Za-z.+-]*\Z")]
+Nonce = Annotated[bytes, Meta(max_length=16)]
+Time = Annotated[float, Meta(ge=0, le=1e11)]
+Small = Annotated[bytes, Meta(max_length=8192)]  # an application with the most rows fits
+BySite = Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_SITES)]
+Batch = Annotated[tuple[tuple[Nonce, bytes], ...], Meta(max_length=MAX_BATCH)]
+
+
+class Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, tag=True):
+    """Base class of messages and signed records. The name of a class is part of its format."""
+
+
+class Opening(Record, frozen=True):
+    """A round: signed manifest and rosters, and the sites' signed answers to the roll call that it follows from."""
+
+    manifest: bytes
+    rosters: Annotated[tuple[bytes, ...], Meta(max_length=MAX_CLUSTERS)]
+    reaches: BySite
+
+
+class Apply(Record, frozen=True):
+    """A site's signed application, and the code by which the office asks for it."""
+
+    application: Small
+    code: Word
+
+
+class Find(Record, frozen=True):
+    """Requests the applications that claim a code."""
+
+    code: Word
+
+
+class Found(Record, frozen=True):
+    """Signed applications."""
+
+    applications: Annotated[tuple[Small, ...], Meta(max_length=MAX_FOUND)]
+
+
+class Listed(Record, frozen=True):
+    """The signed site list; empty if there is none, or the recipient has it."""
+
+    sites: bytes = b""
+
+
+class Hello(Record, frozen=True):
+    """Says that a site waits: its clock, program version, and answer to the last roll call."""
+
+    clock: Time
+    version: Word
+    reach: RecordBytes = b""
+
+
+class Status(Record, frozen=True):
+    """State of the lobby: lines to print, the number of the site list, and the roll call or the site's round.
+
+    ``ahead`` is how many seconds the site's clock is ahead, and ``left_out`` why the last roll call left it out.
+    """
+
+    lines: Annotated[tuple[Text, ...], Meta(max_length=MAX_LINES)]
+    number: int
+    call: Nonce = b""
+    opening: Opening | None = None
+    elapsed: Seconds = 0.0
+    over: bool = False
+    left_out: Text = ""
+    ahead: float = 0.0
+
+
+class Cast(Record, frozen=True):
+    """A site's signed vote."""
+
+    vote: RecordBytes
+
+
+class Decision(Record, frozen=True):
+    """The signed votes of a round so far."""
+
+    votes: BySite
+
+
+class Carry(Record, frozen=True):
+    """A message of the peers' protocol, with the ids of both peers."""
+
+    sender: Hash
+    recipient: Hash
+    body: bytes
+
+
+class Leave(Record, frozen=True):
+    """Says that a site sends nothing more."""
+
+
+class Ping(Record, frozen=True):
+    """Call of a roll call, with the digest of the caller's site list."""
+
+    digest: Hash
+
+
+class Pong(Record, frozen=True):
+    """Whether a site waits in the lobby, and its site list if that differs."""
+
+    waiting: bool
+    sites: bytes
+
+
+class GetPeers(Record, frozen=True):
+    """Requests the records of a site's peers in a round."""
+
+    round_id: Hash
+
+
+class Peers(Record, frozen=True):
+    """Signed peer records, each after its cluster."""
+
+    records: Annotated[tuple[tuple[Cluster, RecordBytes], ...], Meta(max_length=MAX_ROWS)]
+
+
+class Forward(Record, frozen=True):
+    """A letter for the site with the id ``to``."""
+
+    to: Hash
+    letter: bytes
+
+
+class Fetch(Record, frozen=True):
+    """Requests waiting letters. Has the number of the sender's site list, and the replies to the last letters."""
+
+    number: int
+    replies: Batch = ()
+
+
+class Mail(Record, frozen=True):
+    """Letters, each after the ticket that its reply has to name."""
+
+    letters: Batch
+
+
+class Data(Record, frozen=True):
+    """Bytes of a reply."""
+
+    body: bytes = b""
+
+
+class No(Record, frozen=True):
+    """Refuses a request."""
+
+    why: Text
+
+
+Message: TypeAlias = (
+    Apply | Find | Found | Listed | Hello | Status | Cast | Decision | Carry | Leave
+    | Ping | Pong | GetPeers | Peers | Forward | Fetch | Mail | Data | No
+)  # fmt: skip
+R = TypeVar("R", bound=Record)
+
+encode = msgspec.msgpack.encode
+
+
+class Declined(RemoteProtocolError):
+    """The reply was ``No``."""
+
+
+@cache
+def _decoder(kind: Any) -> msgspec.msgpack.Decoder[Any]:
+    return msgspec.msgpack.Decoder(kind)
+
+
+def decode(data: bytes) -> Message:
+    """Returns the message in ``data``, or raises ``MalformedMessage``."""
+    if len(data) > MAX_MESSAGE_BYTES:
+        raise MalformedMessage(f"message of {len(data)} bytes; at most {MAX_MESSAGE_BYTES} are accepted")
+    message: Message = decode_payload(data, _decoder(Message))
+    return message
+
+
+def expect(data: bytes, kind: type[R]) -> R:
+    """Returns the reply in ``data``. Raises ``RemoteProtocolError`` unless it is of this kind."""
+    reply = decode(data)
+    if isinstance(reply, kind):
+        return reply
+    raise Declined(reply.why) if isinstance(reply, No) else MalformedMessage(f"the reply is no {kind.__name__}")
+
+
+def sign(record: Record, keys: Keys) -> bytes:
+    """Returns the signed envelope of a record."""
+    return keys.sign(f"sites {type(record).__name__}", encode(record))
+
+
+def verify(envelope: bytes, kind: type[R]) -> tuple[bytes, R]:
+    """Returns the signer's id and the record, or raises ``RemoteProtocolError``."""
+    signed = Keys.verify(f"sites {kind.__name__}", envelope)
+    return signed.peer_id, decode_payload(signed.payload, _decoder(kind))

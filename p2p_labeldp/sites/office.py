@@ -1,0 +1,111 @@
+"""The office of a study: signs the invitation, and admits and removes sites."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import re
+import time
+from contextlib import suppress
+from pathlib import Path
+
+import numpy as np
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data import clustering, user_tables
+from p2p_labeldp.errors import ConfigurationError, RemoteProtocolError, renaming_field
+from p2p_labeldp.network import durable_files
+from p2p_labeldp.sites import codes, table, votes
+from p2p_labeldp.sites import invitation as invitations
+from p2p_labeldp.sites.invitation import Added, Invitation
+from p2p_labeldp.sites.messages import Find, Found, Listed
+from p2p_labeldp.sites.services import ServiceClient
+from p2p_labeldp.sites.site_list import Application, SiteList, open_application
+from p2p_labeldp.sites.study import Study
+
+_ID = re.compile("[0-9a-f]{64}")
+
+
+def invite(description: Path, keys: Keys) -> str:
+    """Returns the text of a new invitation, or raises ``ConfigurationError``."""
+    text = invitations.text_of(description, "STUDY")
+    study, folder = invitations.study_in(text), description.parent
+    if study.last_start < time.time():
+        raise ConfigurationError(f"{study.last_day} given, which has passed; give a later day", field="last_day")
+    added = Added(
+        protocol=invitations.PROTOCOL,
+        random=os.urandom(16).hex(),
+        learner=_id(study.learner.id, folder, "learner.id"),
+        relays=tuple(_id(relay.id, folder, "relays.id") for relay in study.relays),
+        centres=_centres(study, folder),
+        flip_probability=votes.flip_probability(study),
+    )
+    return invitations.sign(text, added, keys)
+
+
+def _id(given: str, folder: Path, field: str) -> str:
+    if _ID.fullmatch(given):
+        return given
+    text = invitations.text_of(folder / given, field).strip()
+    # A key file looks the same, and the invitation would publish its secret.
+    if not given.endswith(".id") or not _ID.fullmatch(text):
+        raise ConfigurationError(
+            f"{given!r} given; a file NAME.id is needed: p2p-labeldp keygen NAME.key > NAME.id", field=field
+        )
+    return text
+
+
+def _centres(study: Study, folder: Path) -> list[list[float]]:
+    if study.clusters.table is None:
+        return [[0.5] * len(study.features)]
+    with renaming_field({table.FIELD: "clusters.table"}):
+        features = table.features_of(user_tables.read(folder / study.clusters.table), study)
+    fitted = clustering.fit(features, count=study.clusters.count, minimum_size=2, seed=0)
+    low, high = np.array([feature.range for feature in study.features.values()]).T
+    centres: list[list[float]] = (
+        ((fitted.centroids * fitted.scale + fitted.mean - low) / (high - low)).round(4).tolist()
+    )
+    return centres
+
+
+async def application_with(code: str, invitation: Invitation, learner: ServiceClient) -> tuple[bytes, Application]:
+    """Fetches the signed application that has this code. The learner is not trusted to choose the right one."""
+    for envelope in (await learner.ask(Find(code), Found)).applications:
+        with suppress(RemoteProtocolError):
+            if codes.code_of(envelope) == code:
+                return envelope, open_application(envelope, invitation)[1]
+    raise ConfigurationError(
+        f"{code} given, but no waiting site has it; have it read out again, while `join` runs there", field="CODE"
+    )
+
+
+async def enter(
+    name: str, application: bytes, *, sites: SiteList, key_file: Path, keys: Keys, learner: ServiceClient
+) -> SiteList:
+    """Adds an entry to the site list, and sends the list to the learner. An empty application removes the site.
+
+    The list is saved next to the key first. Otherwise a learner could show an old list, and so make the office sign two
+    that contradict each other.
+    """
+    sites = sites.newest((await learner.ask(Listed(), Listed)).sites)
+    sites = _signed(name, application, sites, key_file, keys)
+    await learner.ask(Listed(sites.envelope), Listed)
+    return sites
+
+
+def _signed(name: str, application: bytes, sites: SiteList, key_file: Path, keys: Keys) -> SiteList:
+    saved = Path(f"{key_file}.{sites.invitation.digest.hex()[:8]}.sites")
+    with key_file.open("rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # two commands at once would each extend the same list
+        with suppress(FileNotFoundError):
+            sites = sites.newest(saved.read_bytes())
+        listed = sites.applications.get(name, b"")
+        if listed and application and listed != application:
+            raise ConfigurationError(
+                f"{name} is admitted with another code; to replace it, first run admit --remove with its name",
+                field="CODE",
+            )
+        if listed != application:
+            sites = sites.extended(name, application, keys)
+        durable_files.replace(saved, sites.envelope)
+    return sites

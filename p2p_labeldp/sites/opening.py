@@ -1,0 +1,99 @@
+"""The opening of a round. The learner chooses only its time and its key.
+
+Manifest and rosters follow from the invitation and the roll call. A site computes them again and compares. The
+manifest's nonce is a hash of the member sites, so all sites of one round count the votes of the same sites. Phases
+never end early, because a site has to be able to restart within one.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import RosterMismatch
+from p2p_labeldp.protocol import manifest as manifests
+from p2p_labeldp.protocol import roster as rosters
+from p2p_labeldp.protocol.manifest import Deadlines, Manifest, OpenedManifest
+from p2p_labeldp.protocol.roster import Roster
+from p2p_labeldp.sites import messages, roll_call
+from p2p_labeldp.sites.messages import Opening
+from p2p_labeldp.sites.roll_call import LineUp, Reach
+from p2p_labeldp.sites.site_list import SiteList
+
+PERIODS_A_PHASE = 16  # of gossip; about six bring all records to all members
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Round:
+    """A verified opening. ``rosters`` has the signed roster of each cluster, ``reaches`` the answer of each site."""
+
+    opened: OpenedManifest
+    line_up: LineUp
+    rosters: dict[int, bytes]
+    reaches: dict[bytes, Reach]
+
+
+def sign(line_up: LineUp, reaches: tuple[bytes, ...], *, keys: Keys, round_key: bytes, now: float) -> Opening:
+    """Opens a round at ``now``, Unix seconds."""
+    manifest = manifests.sign(_manifest(line_up, round_key, now), keys)
+    planned = _rosters(line_up, hashlib.sha256(manifest).digest())
+    return Opening(manifest, tuple(keys.sign(rosters.KIND, messages.encode(one)) for one in planned), reaches)
+
+
+def verify(opening: Opening, sites: SiteList, keys: Keys) -> Round:
+    """Checks an opening against the invitation and the site list, or an earlier version of that list.
+
+    Raises:
+        RemoteProtocolError: A signature is invalid, or the round is not the one that follows from the roll call.
+    """
+    opened = manifests.open_manifest(opening.manifest, keys=keys, learner=sites.invitation.learner)
+    if not opening.reaches or opened.manifest.opened > sites.invitation.study.last_start:
+        raise RosterMismatch("the round opened without a roll call, or after the last day")
+    _, first = messages.verify(opening.reaches[0], Reach)
+    sites = sites.version(first.number)
+    reaches = roll_call.open_reaches(opening.reaches, sites, first.call)
+    line_up = roll_call.line_up(sites, reaches)
+    if line_up.unexplained:
+        raise RosterMismatch(f"the learner left out {sites.names(line_up.unexplained)}, which other sites reached")
+    if opened.manifest != _manifest(line_up, opened.manifest.round_key, opened.manifest.opened):
+        raise RosterMismatch("the manifest differs from the invitation")
+    signed = dict(zip(line_up.rosters, opening.rosters, strict=False))
+    found = [rosters.open_roster(signed[one], keys=keys, opened=opened, cluster=one).roster for one in signed]
+    if not found or found != list(_rosters(line_up, opened.round_id)):
+        raise RosterMismatch("the rosters do not follow from the roll call")
+    return Round(opened=opened, line_up=line_up, rosters=signed, reaches=reaches)
+
+
+def _manifest(line_up: LineUp, round_key: bytes, opened: float) -> Manifest:
+    invitation = line_up.sites.invitation
+    study, phase = invitation.study, invitation.study.phase_seconds
+    return Manifest(
+        classes=study.classes,
+        clustering=invitation.clustering.to_payload(),
+        target_epsilon=study.epsilon,
+        flip_probability=None,
+        tolerated_loss=study.tolerated_loss,
+        minimum_size=study.minimum_size,
+        deadlines=Deadlines(join=phase, exchange=2 * phase, closing=3 * phase, report=study.end - opened),
+        gossip_period=phase / PERIODS_A_PHASE,
+        round_key=round_key,
+        study=False,
+        opened=opened,
+        nonce=hashlib.sha256(line_up.sites.digest + b"".join(sorted(line_up.members))).digest()[:16],
+    )
+
+
+def _rosters(line_up: LineUp, round_id: bytes) -> Iterator[Roster]:
+    invitation = line_up.sites.invitation
+    for cluster, members in line_up.rosters.items():
+        yield Roster(
+            round_id=round_id,
+            cluster=cluster,
+            members=b"".join(members),
+            delta=planning.roster_delta(len(members)),
+            holding_minimum=planning.holding_minimum(len(members), invitation.study.tolerated_loss),
+            flip_probability=invitation.flip_probability,
+        )

@@ -1,0 +1,117 @@
+"""The relay: passes sealed letters between admitted sites, so that a site needs only outgoing connections.
+
+Each site keeps a request for its letters open, and sends the replies with the next one. A sender gets the reply in the
+request that brought the letter. The relay calls nobody and stores nothing, so it can restart at any time. It sees which
+sites exchange letters, when, and their padded lengths. With the learner, that can show whose label is in which report.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import time
+from collections import Counter, defaultdict
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.network.http import HttpServer, Rate
+from p2p_labeldp.sites import messages
+from p2p_labeldp.sites.invitation import Invitation
+from p2p_labeldp.sites.messages import MAX_BATCH, Data, Fetch, Forward, Listed, Mail, No, Record
+from p2p_labeldp.sites.services import ANSWER_SECONDS, CONNECTIONS
+from p2p_labeldp.sites.site_list import ForkedList, SiteList
+
+FETCH_SECONDS = 25.0  # proxies often close a silent connection after 30 s
+BATCH_BYTES = 1_000_000  # of the letters in one message, and of those that one sender has waiting
+SITE_RATE = Rate(per_second=200.0, burst=4000.0)  # each of 200 rows sends about ten messages at a time
+TOTAL_RATE = Rate(per_second=2000.0, burst=20_000.0)
+NONCES = 1 << 18  # enough for the total rate
+
+
+@dataclass(slots=True)
+class _Mailbox:
+    letters: dict[bytes, bytes] = field(default_factory=dict)  # not fetched yet, by ticket
+    replies: dict[bytes, asyncio.Future[bytes]] = field(default_factory=dict)
+    news: asyncio.Event = field(default_factory=asyncio.Event)  # of the site's latest request
+    there_until: float = 0.0
+
+
+class Relay:
+    """Relay of one study. Start ``server`` to run it."""
+
+    def __init__(self, invitation: Invitation, keys: Keys) -> None:
+        self.server = HttpServer(
+            keys.signing_key,
+            self._handle,
+            max_connections=4096,
+            sender_rate=SITE_RATE,
+            total_rate=TOTAL_RATE,
+            nonce_capacity=NONCES,
+        )
+        self._sites = SiteList(invitation)
+        self._boxes: defaultdict[bytes, _Mailbox] = defaultdict(_Mailbox)
+        self._waiting: Counter[bytes] = Counter()  # bytes, by sender: one site cannot use up the room of others
+
+    async def _handle(self, sender: bytes, body: bytes) -> bytes:
+        return messages.encode(await self.reply(sender, messages.decode(body)))
+
+    async def reply(self, sender: bytes, message: Record) -> Record:
+        """Replies to a request of a verified sender."""
+        match message:
+            case Listed():
+                with suppress(ForkedList):  # the sites find that out themselves
+                    self._sites = self._sites.newest(message.sites)
+                return Listed()
+            case Fetch() if sender in self._sites.sites:
+                return await self._fetch(self._boxes[sender], message)
+            case Forward() if sender in self._sites.sites and message.to in self._sites.sites:
+                return await self._forward(sender, self._boxes[message.to], message.letter)
+            case _:
+                return No("not in the relay's site list")
+
+    async def _fetch(self, box: _Mailbox, message: Fetch) -> Record:
+        for ticket, reply in message.replies:
+            if ticket in box.replies and not box.replies[ticket].done():
+                box.replies[ticket].set_result(reply)
+        if message.number > self._sites.number:
+            return No("the relay has an older site list")
+        box.news.set()  # ends an earlier request, whose connection can be dead
+        box.news = news = asyncio.Event()
+        box.there_until = time.monotonic() + FETCH_SECONDS + ANSWER_SECONDS
+        if not box.letters:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(news.wait(), FETCH_SECONDS)
+        if box.news is not news:
+            return Mail(())
+        box.there_until = time.monotonic() + ANSWER_SECONDS
+        return Mail(take_batch(box.letters))
+
+    async def _forward(self, sender: bytes, box: _Mailbox, letter: bytes) -> Record:
+        cost = max(len(letter), BATCH_BYTES // CONNECTIONS)
+        if time.monotonic() > box.there_until:
+            return No("not there")
+        if self._waiting[sender] + cost > BATCH_BYTES:
+            return No("too many waiting letters")
+        ticket = os.urandom(16)
+        box.letters[ticket], box.replies[ticket] = letter, asyncio.get_running_loop().create_future()
+        self._waiting[sender] += cost
+        box.news.set()
+        try:
+            return Data(await asyncio.wait_for(box.replies[ticket], ANSWER_SECONDS))
+        except TimeoutError:
+            return No("not there")
+        finally:
+            self._waiting[sender] -= cost
+            box.letters.pop(ticket, None)
+            del box.replies[ticket]
+
+
+def take_batch(letters: dict[bytes, bytes]) -> tuple[tuple[bytes, bytes], ...]:
+    """Removes and returns the oldest letters that fit into one message, with their tickets."""
+    batch, room = [], BATCH_BYTES
+    for ticket in list(letters)[:MAX_BATCH]:
+        if len(letters[ticket]) <= room:
+            room -= len(letters[ticket])
+            batch.append((ticket, letters.pop(ticket)))
+    return tuple(batch)

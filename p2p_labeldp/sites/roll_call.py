@@ -1,0 +1,150 @@
+"""The roll call: before there is a roster, every site calls all others and signs whom it reached.
+
+The members of a round follow from these answers, and the learner and every site compute them:
+
+1. A pair of sites fails if one of them reached the other neither directly nor through a relay.
+2. While pairs fail, the sites with the most failed pairs are left out.
+3. A cluster has a roster if the remaining sites have enough rows in it, of enough sites.
+
+So all members of a roster reach each other. If one of them reached a waiting site whose answer is not shown, the roll
+call is incomplete: the learner cannot leave a site out by dropping its answer.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from enum import IntEnum
+from typing import Annotated
+
+from msgspec import Meta
+
+from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.protocol.messages import Hash
+from p2p_labeldp.sites import messages
+from p2p_labeldp.sites.messages import Nonce, Record, Time
+from p2p_labeldp.sites.site_list import SiteList
+from p2p_labeldp.sites.study import MAX_SITES
+
+
+class Direct(IntEnum):
+    """Result of a direct call."""
+
+    ANSWERED = 0
+    NO_PORT = 1
+    REFUSED = 2
+    SILENT = 3
+    UNSIGNED = 4
+    FORBIDDEN = 5
+    UNKNOWN_NAME = 6
+    CLOCK = 7
+    REJECTED = 8
+
+
+SEEN = {
+    Direct.ANSWERED: "were told that it does not wait in the lobby",
+    Direct.NO_PORT: "have no address of it (--listen)",
+    Direct.REFUSED: "found that nothing listens on {}",
+    Direct.SILENT: "had no answer from {} (firewall?)",
+    Direct.UNSIGNED: "were answered at {} by another computer, study or proxy",
+    Direct.FORBIDDEN: "may not call {}, which is neither public nor in the invitation's networks",
+    Direct.UNKNOWN_NAME: "found no address for {} (DNS)",
+    Direct.CLOCK: "have a clock that differs too much from that of {}",
+    Direct.REJECTED: "were refused at {} (does a proxy change the field Host?)",
+}
+
+
+class Reach(Record, frozen=True):
+    """A site's answer to a roll call, with the number and digest of its site list.
+
+    ``results`` has an item for each site of that list: whether it was reached on any route and waits in the lobby, and
+    the result of the direct call.
+    """
+
+    call: Nonce
+    number: Annotated[int, Meta(ge=0)]
+    digest: Hash
+    at: Time
+    results: Annotated[tuple[tuple[bool, Direct], ...], Meta(max_length=MAX_SITES)]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LineUp:
+    """Result of a roll call.
+
+    Args:
+        sites: The site list that it is about.
+        members: Sites with a row in a roster.
+        rosters: Sorted ids of peers, by cluster.
+        left_out: Sites that answered and are no members, each with the reason.
+        relayed: Members that have an address and that most sites reach only through a relay, each with the reason.
+        unexplained: Waiting sites that a member reached, and whose answer is missing.
+    """
+
+    sites: SiteList
+    members: frozenset[bytes]
+    rosters: dict[int, list[bytes]]
+    left_out: dict[bytes, str]
+    relayed: dict[bytes, str]
+    unexplained: frozenset[bytes]
+
+
+def open_reaches(envelopes: Iterable[bytes], sites: SiteList, call: bytes) -> dict[bytes, Reach]:
+    """Returns answers by site. Raises ``RemoteProtocolError`` unless all are about this list and roll call."""
+    found = dict(messages.verify(envelope, Reach) for envelope in envelopes)
+    expected = (call, sites.number, sites.digest, len(sites.sites))
+    for signer, one in found.items():
+        if signer not in sites.sites or (one.call, one.number, one.digest, len(one.results)) != expected:
+            raise MalformedMessage("an answer belongs to another roll call or site list")
+    return found
+
+
+def line_up(sites: SiteList, reaches: Mapping[bytes, Reach]) -> LineUp:
+    """Applies the rules of the module's docstring."""
+    study = sites.invitation.study
+    saw = {one: dict(zip(sites.sites, reach.results, strict=True)) for one, reach in reaches.items()}
+    rest, left_out = set(saw), {}
+
+    def commonest(site: bytes, failures: list[Direct]) -> str:
+        [(failure, count)] = Counter(sorted(failures)).most_common(1)
+        place = sites.sites[site].place
+        return f"{count} of {len(rest) - 1} sites " + SEEN[failure].format(place and f"{place.host}:{place.port}")
+
+    while failed := Counter(a for a in rest for b in rest - {a} if not (saw[a][b][0] and saw[b][a][0])):
+        for site in (site for site, count in failed.items() if count == max(failed.values())):
+            if failures := [saw[other][site][1] for other in rest - {site} if not saw[other][site][0]]:
+                relay = "no relay brought an answer" if study.relays else "the study has no relay"
+                left_out[site] = f"{commonest(site, failures)}, and {relay}"
+            else:
+                missed = sites.names({other for other in rest - {site} if not saw[site][other][0]})
+                left_out[site] = f"its own calls do not reach {missed}"
+        rest -= left_out.keys()
+
+    relayed = {}
+    for site in rest:
+        failures = [direct for other in rest - {site} if (direct := saw[other][site][1]) > Direct.NO_PORT]
+        if 2 * len(failures) >= len(rest):
+            relayed[site] = commonest(site, failures)
+    rosters = _rosters(sites, rest)
+    members = frozenset(sites.site_of[peer] for peers in rosters.values() for peer in peers)
+    if len(rest) >= study.start.least:
+        small = f"no cluster of its rows has {study.minimum_size} rows from {study.start.least} sites"
+        left_out |= dict.fromkeys(rest - members, small)
+    unexplained = frozenset(b for a in members for b in sites.sites if saw[a][b][0] and b not in saw)
+    return LineUp(
+        sites=sites, members=members, rosters=rosters, left_out=left_out, relayed=relayed, unexplained=unexplained
+    )
+
+
+def _rosters(sites: SiteList, present: set[bytes]) -> dict[int, list[bytes]]:
+    study = sites.invitation.study
+    clusters: dict[int, list[bytes]] = {}
+    for site in present:
+        for peer, cluster in sites.sites[site].peers:
+            clusters.setdefault(cluster, []).append(peer)
+    return {
+        cluster: sorted(peers)
+        for cluster, peers in sorted(clusters.items())
+        if len(peers) >= study.minimum_size and len({sites.site_of[peer] for peer in peers}) >= study.start.least
+    }

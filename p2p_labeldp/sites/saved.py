@@ -1,0 +1,37 @@
+"""Progress of a site or learner in a study, in one file that is replaced as a whole."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any, Generic, TypeVar
+
+import msgspec
+
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network import durable_files
+
+S = TypeVar("S", bound=msgspec.Struct)
+
+
+def read(path: Path, new: S) -> S:
+    """Returns the value in the file, or ``new`` if there is no file."""
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=type(new))
+    except (FileNotFoundError, NotADirectoryError):
+        return new
+    except ValueError as exc:
+        raise ConfigurationError(f"{str(path)!r} is damaged: {exc}", field="--state") from exc
+
+
+class Saved(Generic[S]):
+    """A value that changes only after the change is on disk."""
+
+    def __init__(self, path: Path, now: S) -> None:
+        self.now = now
+        self._path = path
+
+    def change(self, **fields: Any) -> None:
+        """Replaces fields of the value, or raises ``OSError``."""
+        changed = msgspec.structs.replace(self.now, **fields)
+        durable_files.replace(self._path, msgspec.json.encode(changed))
+        self.now = changed

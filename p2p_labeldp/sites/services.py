@@ -1,0 +1,107 @@
+"""Calls the learner or a relay, at the invitation's address, through the proxy that the environment names."""
+
+from __future__ import annotations
+
+import ssl
+import time
+import urllib.request
+
+import aiohttp
+from yarl import URL
+
+from p2p_labeldp.crypto.http_signatures import ClockSkew
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import (
+    AuthenticationFailed,
+    ConfigurationError,
+    DeadlineExceeded,
+    PeerUnreachable,
+    RemoteProtocolError,
+    TransportError,
+)
+from p2p_labeldp.network.http.client import HttpClient, Refused
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.sites import messages
+from p2p_labeldp.sites.messages import R, Record
+from p2p_labeldp.sites.study import Service
+
+ANSWER_SECONDS = 10.0
+CONNECTIONS = 128  # a request to a relay stays open until the other site has replied
+FAILURES = (TransportError, RemoteProtocolError)
+"""Errors of a call, after which it can be tried again."""
+
+
+class ServiceClient(HttpClient):
+    """Client of one service. Use it with ``async with``. Certificates are checked against the system's authorities.
+
+    If the service refuses this computer's time, requests are signed with the service's time from then on. So a site
+    with a wrong clock can still say so, and the lobby can name it.
+
+    Raises:
+        ConfigurationError: The environment names a proxy that cannot be used.
+    """
+
+    def __init__(self, service: Service, peer_id: bytes, keys: Keys) -> None:
+        proxy = proxy_for(service)
+        super().__init__(
+            wall_clock=lambda: time.time() - self.ahead,
+            max_connections=CONNECTIONS,
+            to_one=CONNECTIONS,
+            tls=ssl.create_default_context() if service.secure else None,
+            proxy=None if proxy is None else str(proxy),
+        )
+        self.ahead = 0.0  # seconds by which this computer's clock is known to be ahead of the service's
+        self.route = service.address + ("" if proxy is None else f" through the proxy {proxy.host}:{proxy.port}")
+        self._to = Address(peer_id, *service.place())
+        self._keys = keys
+
+    async def ask(self, message: Record, kind: type[R], *, timeout: float = ANSWER_SECONDS) -> R:
+        """Sends a request and returns its reply, or raises one of ``FAILURES``."""
+        key, body = self._keys.signing_key, messages.encode(message)
+        try:
+            try:
+                reply = await self.post(key, self._to, body, timeout=timeout)
+            except ClockSkew as skew:
+                self.ahead = time.time() - skew.theirs - 0.5  # its time is rounded down to seconds
+                reply = await self.post(key, self._to, body, timeout=timeout)
+        except FAILURES as exc:
+            raise PeerUnreachable(f"{self.route}: {_why(exc)}") from exc
+        return messages.expect(reply, kind)
+
+
+def proxy_for(service: Service) -> URL | None:
+    """Returns the proxy in ``HTTPS_PROXY``, or in ``HTTP_PROXY`` without TLS, unless ``NO_PROXY`` has the host."""
+    scheme = "https" if service.secure else "http"
+    text = urllib.request.getproxies().get(scheme)
+    if text is None or urllib.request.proxy_bypass(service.place()[0]):
+        return None
+    try:
+        url = URL(text if "://" in text else f"http://{text}")
+    except ValueError:
+        url = URL()
+    if url.scheme != "http" or not url.host:  # the value is not shown, because it can have a password
+        raise ConfigurationError("http://[USER:PASSWORD@]HOST:PORT is needed", field=f"{scheme.upper()}_PROXY")
+    return url
+
+
+def _why(error: Exception) -> str:
+    match error.__cause__:
+        case _ if isinstance(error, DeadlineExceeded):
+            return "no answer (firewall? set HTTPS_PROXY if this network needs a proxy)"
+        case _ if isinstance(error, Refused) and error.word == "authentication_failed":
+            return "the request was changed on its way; a proxy must keep the field Host"
+        case aiohttp.ClientConnectorCertificateError() as cause:
+            about = getattr(cause.certificate_error, "verify_message", "invalid")
+            return f"certificate: {about} (SSL_CERT_FILE names other authorities)"
+        case aiohttp.ClientProxyConnectionError():
+            return "the proxy does not answer"
+        case aiohttp.ClientConnectorDNSError():
+            return "the name has no address (DNS)"
+        case aiohttp.ClientConnectorError(os_error=ConnectionRefusedError()):
+            return "nothing listens there"
+        case aiohttp.ClientConnectorError() as cause:
+            return str(cause.strerror)
+        case AuthenticationFailed():
+            return "another computer, study or proxy answers"
+        case cause:
+            return str(cause or error)

@@ -1,0 +1,131 @@
+"""Applications, which sites sign, and the site list, in which the office admits them.
+
+The list is complete, so the learner cannot choose a site's contacts. It only grows: a later entry for a name replaces
+or removes the earlier one. A party that passes the list on can withhold it, but not change it. Two lists of which
+neither extends the other prove that the office signed different lists for different sites.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Annotated
+
+from msgspec import Meta
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.crypto.sealing import check_public
+from p2p_labeldp.errors import MalformedMessage, PrivacyError
+from p2p_labeldp.protocol.messages import Cluster, Hash, Place
+from p2p_labeldp.sites import messages
+from p2p_labeldp.sites.invitation import Invitation
+from p2p_labeldp.sites.messages import Record, Small
+from p2p_labeldp.sites.study import MAX_ROWS, MAX_SITES, Name
+
+MAX_ENTRIES = 4 * MAX_SITES
+
+
+class ForkedList(PrivacyError):
+    """The office has signed two site lists that contradict each other."""
+
+
+class Application(Record, frozen=True):
+    """A site: its key for letters, its open port if it has one, and the id and cluster of each row's peer."""
+
+    study: Hash
+    name: Name
+    sealing_key: Hash
+    place: Place | None
+    peers: Annotated[tuple[tuple[Hash, Cluster], ...], Meta(min_length=1, max_length=MAX_ROWS)]
+
+
+class Entries(Record, frozen=True):
+    """Signed content of a site list: names with their signed applications. An empty application removes the site."""
+
+    study: Hash
+    entries: Annotated[tuple[tuple[Name, Small], ...], Meta(max_length=MAX_ENTRIES)]
+
+
+def open_application(envelope: bytes, invitation: Invitation) -> tuple[bytes, Application]:
+    """Returns the id of a site and its application. Raises ``RemoteProtocolError`` unless it fits the invitation."""
+    signer, found = messages.verify(envelope, Application)
+    study = invitation.study
+    if found.study != invitation.digest or found.name not in study.sites:
+        raise MalformedMessage("the application is for another study")
+    if len(found.peers) > study.max_rows or any(cluster >= invitation.clustering.count for _, cluster in found.peers):
+        raise MalformedMessage("the application has more rows or clusters than the invitation allows")
+    if signer == invitation.learner:
+        raise MalformedMessage("the learner cannot be a site")
+    check_public(found.sealing_key)
+    return signer, found
+
+
+@dataclass(frozen=True)
+class SiteList:
+    """A verified site list. Without entries it is the list with which every party begins."""
+
+    invitation: Invitation
+    envelope: bytes = b""
+    entries: tuple[tuple[str, bytes], ...] = ()
+
+    @property
+    def number(self) -> int:
+        """Number of this version."""
+        return len(self.entries)
+
+    @cached_property
+    def digest(self) -> bytes:
+        """Identifies the study and this version."""
+        return hashlib.sha256(messages.encode(Entries(self.invitation.digest, self.entries))).digest()
+
+    @cached_property
+    def applications(self) -> dict[str, bytes]:
+        """Signed applications of the admitted sites, by name."""
+        return {name: envelope for name, envelope in dict(self.entries).items() if envelope}
+
+    @cached_property
+    def sites(self) -> dict[bytes, Application]:
+        """Admitted sites by id, in an order that is the same for all parties."""
+        return dict(open_application(envelope, self.invitation) for envelope in self.applications.values())
+
+    @cached_property
+    def site_of(self) -> dict[bytes, bytes]:
+        """Id of each peer's site."""
+        return {peer: site for site, application in self.sites.items() for peer, _ in application.peers}
+
+    def names(self, ids: set[bytes] | frozenset[bytes]) -> str:
+        """Returns the names of these sites as text."""
+        return ", ".join(sorted(self.sites[one].name for one in ids))
+
+    def version(self, number: int) -> SiteList:
+        """Returns an earlier version, without a signature."""
+        return self if number == self.number else SiteList(self.invitation, b"", self.entries[:number])
+
+    def extended(self, name: str, application: bytes, office: Keys) -> SiteList:
+        """Signs the next version."""
+        return self.newest(messages.sign(Entries(self.invitation.digest, (*self.entries, (name, application))), office))
+
+    def newest(self, envelope: bytes) -> SiteList:
+        """Returns the newer one of this list and a received one, which can be empty.
+
+        Raises:
+            RemoteProtocolError: The office did not sign the list for this study, or its content is invalid.
+            ForkedList: Neither list extends the other.
+        """
+        if envelope in (b"", self.envelope):
+            return self
+        signer, found = messages.verify(envelope, Entries)
+        if signer != self.invitation.office or found.study != self.invitation.digest:
+            raise MalformedMessage("the office did not sign this site list for this study")
+        if any(ours != theirs for ours, theirs in zip(self.entries, found.entries, strict=False)):
+            raise ForkedList("the office has signed two site lists that contradict each other")
+        if len(found.entries) <= self.number:
+            return self
+        new = SiteList(self.invitation, envelope, found.entries)
+        sites = new.sites.values()
+        if [site.name for site in sites] != list(new.applications):
+            raise MalformedMessage("a site is listed twice, or under another name than its own")
+        if len(new.site_of) != sum(len(site.peers) for site in sites):
+            raise MalformedMessage("a peer is listed twice")
+        return new

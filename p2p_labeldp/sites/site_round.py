@@ -1,0 +1,198 @@
+"""The peers of one site in one round. They are the peers of every other round; only their messages travel differently.
+
+A site has the keys of all its peers, so it speaks for them: a message goes from site to site, and the addresses in peer
+records are never used. While the peers run, nothing of theirs goes to the learner. Their reports wait for the vote.
+
+Peers need not find each other. At the join deadline the site fetches the peer records from every other site, and only
+then gives its peers their rosters. So no label is spent if a site has failed since the roll call.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+
+from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.errors import PeerUnreachable
+from p2p_labeldp.events import Fact, Outcome, Reason
+from p2p_labeldp.network.host import Host
+from p2p_labeldp.network.http.client import Traffic
+from p2p_labeldp.network.peer_setup import Party
+from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.effects import Persist, Send
+from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, RosterReply
+from p2p_labeldp.protocol.peer.peer import Peer, State
+from p2p_labeldp.sites.endings import first_of
+from p2p_labeldp.sites.lobby import call_seconds
+from p2p_labeldp.sites.messages import Carry, Data, GetPeers, No, Peers
+from p2p_labeldp.sites.opening import Round
+from p2p_labeldp.sites.routes import Routes
+from p2p_labeldp.sites.services import FAILURES
+from p2p_labeldp.sites.site_state import Row, SiteState
+
+NOWHERE = "site.invalid", 1  # address in peer records
+CHECK_SECONDS = 0.1
+
+
+class SiteRound:
+    """Runs the peers of those rows of a site that are in a roster."""
+
+    def __init__(self, state: SiteState, agreed: Round, routes: Routes) -> None:
+        self.traffic = Traffic()
+        self.agreed = agreed
+        self.rows = [row for row in state.rows if row.cluster in agreed.rosters]
+        self._me = state.keys.peer_id
+        self._routes = routes
+        self._site_of = agreed.line_up.sites.site_of
+        self._hosts: dict[bytes, Host] = {}
+        self._peers: dict[bytes, Peer] = {}
+        self._records: dict[bytes, Peers] = {}  # by site
+
+    def _party(self, row: Row) -> Party:
+        opened = self.agreed.opened
+        return Party(
+            keys=row.keys,
+            coins=row.randomness,
+            example=row.example,
+            label_space=opened.label_space,
+            host=NOWHERE[0],
+            port=NOWHERE[1],
+            learner=Address(opened.learner, *NOWHERE),
+            contacts=(),
+            store=row.store,
+        )
+
+    async def exchange(self, began: float) -> int:
+        """Runs or resumes the round up to the reports, and returns how many peers may report.
+
+        Args:
+            began: Opening time by this computer's clock, Unix seconds.
+
+        Raises:
+            OSError: A state file can't be written.
+        """
+        opened = self.agreed.opened
+        try:
+            for row in self.rows:
+                host = Host(key=row.keys.signing_key, client=self, sink=_ignore, store=row.store)
+                self._hosts[row.keys.peer_id] = host
+                self._peers[row.keys.peer_id] = peer = self._party(row).peer(opened)
+                host.start(peer, elapsed=min(max(time.time() - began, 0), opened.manifest.deadlines.closing))
+            await first_of(self._watch(), self._collect(began + opened.manifest.deadlines.join))
+            return sum(peer.state is State.REPORTING for peer in self._peers.values())
+        finally:
+            hosts, self._hosts = self._hosts, {}
+            await asyncio.gather(*(host.close() for host in hosts.values()))
+
+    async def _watch(self) -> None:
+        while True:
+            for host in self._hosts.values():
+                if host.broken:
+                    await host.finished()
+            if all(peer.state in (State.REPORTING, State.ENDED) for peer in self._peers.values()):
+                return
+            await asyncio.sleep(CHECK_SECONDS)
+
+    async def _collect(self, start: float) -> None:
+        """Fetches the peer records of all sites from the time ``start`` on, until it is cancelled."""
+        request, study = GetPeers(self.agreed.opened.round_id), self.agreed.line_up.sites.invitation.study
+
+        async def fetch(site: bytes) -> None:
+            while site not in self._records:
+                try:
+                    self._records[site] = await self._routes.ask(site, request, Peers, timeout=call_seconds(study))
+                except FAILURES:
+                    await asyncio.sleep(study.pulse)
+
+        await asyncio.sleep(start - time.time())
+        if isinstance(own := self.records(request), Peers):
+            self._records[self._me] = own
+        await asyncio.gather(*map(fetch, self.agreed.line_up.members - {self._me}), asyncio.Future())
+
+    def records(self, request: GetPeers) -> Peers | No:
+        """Returns the records of this site's peers, if all of them take part in this round."""
+        if (
+            request.round_id != self.agreed.opened.round_id
+            or not self._hosts
+            or any(peer.over for peer in self._peers.values())
+        ):
+            return No("not in this round")
+        own = (peer.directory.find(peer_id) for peer_id, peer in self._peers.items())
+        return Peers(tuple((entry.content.cluster, entry.envelope) for entry in own if entry is not None))
+
+    def trouble(self) -> str:
+        """Returns why peers may not report, after ``exchange``. It names no selected member."""
+        line_up, silent = self.agreed.line_up, set()
+        for peer in self._peers.values():
+            if peer.outcome is None:
+                continue
+            if peer.outcome.outcome is Outcome.LATE or peer.outcome.reason is Reason.CRASHED:
+                return "this site was away for too long"
+            if peer.part is None and (missing := line_up.members.difference(self._records)):
+                return f"{line_up.sites.names(missing)} did not answer before the roster"
+            heard = peer.directory.mates if peer.part is None else peer.part.closing.records
+            silent |= {self._site_of[member] for member in line_up.rosters[peer.cluster] if member not in heard}
+        return f"{line_up.sites.names(silent)} did not finish the exchange" if silent else "answers were lost"
+
+    async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:
+        """Carries a request of one of this site's peers."""
+        if to.peer_id == self.agreed.opened.learner:
+            if not isinstance(wire.decode(body), GetRoster) or self._records.keys() != self.agreed.line_up.members:
+                raise PeerUnreachable("rosters wait for all sites, and reports for the vote")
+            peer = self._peers[key.peer_id]
+            known = (one for site in self._records.values() for cluster, one in site.records if cluster == peer.cluster)
+            peer.directory.absorb(tuple(known), 0.0)
+            return wire.encode(RosterReply(self.agreed.rosters[peer.cluster]))
+        site, carry = self._site_of.get(to.peer_id), Carry(key.peer_id, to.peer_id, body)
+        if site == self._me and isinstance(reply := self.deliver(site, carry), Data):
+            return reply.body
+        if site is None or site == self._me or site not in self.agreed.line_up.members:
+            raise PeerUnreachable("not a peer of this round")
+        return (await self._routes.ask(site, carry, Data, timeout=timeout)).body
+
+    def deliver(self, site: bytes, message: Carry) -> Data | No:
+        """Returns the reply of one of this site's peers to a peer of ``site``."""
+        host = self._hosts.get(message.recipient)
+        if host is None or self._site_of.get(message.sender) != site or site not in self.agreed.line_up.members:
+            return No("not a peer of this round")
+        try:
+            return Data(host.handle(message.sender, message.body))
+        except OSError:  # ``exchange`` raises it
+            return No("the site cannot store its state")
+
+    async def report(self, deliver: Callable[[Carry], Awaitable[AnyMessage]]) -> int:
+        """Sends the reports, and returns how many rows have a receipt. Call it only after a vote for sending.
+
+        Each peer is restored from its log, at the report deadline, so that it sends at once. Reports leave in the order
+        of the rows, and their times depend on no selection.
+
+        Args:
+            deliver: Returns the learner's final reply.
+        """
+        opened, receipts = self.agreed.opened, 0
+        now = opened.manifest.deadlines.report
+        for row in self.rows:
+            peer = self._party(row).peer(opened)
+            peer.start(now)
+            peer.wake(now)
+            while effects := peer.effects():
+                for effect in effects:
+                    if isinstance(effect, Persist):
+                        row.store(effect.fact)
+                    elif isinstance(effect, Send) and effect.to.peer_id == opened.learner:
+                        reply = await deliver(Carry(row.keys.peer_id, opened.learner, wire.encode(effect.message)))
+                        peer.answered(effect.send_id, reply, now)
+            receipts += peer.outcome is not None and peer.outcome.outcome is Outcome.REPORTED
+        return receipts
+
+    def discard(self) -> None:
+        """Erases the sealed labels that were not reported."""
+        for row in self.rows:
+            for fact in self._party(row).gives_up(Outcome.ABSTAINED, Reason.TOO_FEW_HOLDING):
+                row.store(fact)
+
+
+def _ignore(_fact: Fact) -> None:
+    """Events of single peers are not shown: they would put selected members into logs."""

@@ -1,0 +1,173 @@
+"""The state directory of a site.
+
+    site.key        secret of the site; the keys and random choices of all rows derive from it
+    row-N.state     ledger, round and receipt of the peer of row N, as for ``peer``
+    progress.json   site list, current round, vote, and the proofs of void rounds
+
+The ledgers allow a flipped label in several rounds. ``spent`` is the check that all earlier ones were void.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import hmac
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import msgspec
+
+from p2p_labeldp.crypto.identity import derive_seed
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
+from p2p_labeldp.labels import Example
+from p2p_labeldp.network import durable_files
+from p2p_labeldp.network.store import Store
+from p2p_labeldp.randomness import Secret
+from p2p_labeldp.sites import messages, saved
+from p2p_labeldp.sites.endings import Ending
+from p2p_labeldp.sites.invitation import Invitation
+from p2p_labeldp.sites.messages import Opening
+from p2p_labeldp.sites.saved import Saved
+from p2p_labeldp.sites.site_list import SiteList
+
+PROGRESS = "progress.json"
+
+
+class Progress(msgspec.Struct, frozen=True, kw_only=True):
+    """Content of ``progress.json``."""
+
+    study: bytes = b""
+    """Digest of the invitation whose code the user has typed."""
+    table: bytes = b""
+    """Keyed hash of the rows. A row is known by its position, so the table must not change after a release."""
+    ledgers: tuple[str, ...] = ()
+    """Ids of the rows' state files."""
+    sites: bytes = b""
+    opening: Opening | None = None
+    """The round that the site has entered, unless it is void."""
+    began: float = 0.0
+    """Opening time of that round by this computer's clock, Unix seconds."""
+    vote: bytes = b""
+    void: dict[str, tuple[bytes, ...]] = {}
+    """Signed votes, by the id (hex) of the round that they made void."""
+    attempts: int = 0
+    """Number of void rounds in which a label of this site was exchanged."""
+    ending: Ending | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Row:
+    """One row and its peer."""
+
+    example: Example
+    cluster: int
+    randomness: Secret
+    keys: Keys
+    store: Store
+
+    def rounds(self) -> set[str]:
+        """Returns the ids (hex) of the rounds in which the label was exchanged."""
+        return {one.round_id for one in self.store.ledger()._of(self.example.label_id)}
+
+
+@dataclass(slots=True, kw_only=True)
+class SiteState:
+    """An open state directory."""
+
+    directory: Path
+    keys: Keys
+    rows: list[Row]
+    progress: Saved[Progress]
+    sites: SiteList
+
+    def take_list(self, envelope: bytes) -> None:
+        """Keeps a received site list if it is newer. Raises what ``SiteList.newest`` raises."""
+        newest = self.sites.newest(envelope)
+        if newest is not self.sites:
+            self.progress.change(sites=newest.envelope)
+            self.sites = newest
+
+    def spent(self) -> int:
+        """Returns the number of labels that were exchanged in a round that is not known to be void."""
+        return sum(bool(row.rounds() - self.progress.now.void.keys()) for row in self.rows)
+
+    def attempts(self) -> int:
+        """Returns the number of rounds in which labels were exchanged."""
+        return len({one for row in self.rows for one in row.rounds()})
+
+
+def confirmed(directory: Path, invitation: Invitation) -> bool:
+    """Whether the user has typed the code of this invitation before."""
+    return saved.read(directory / PROGRESS, Progress()).study == invitation.digest
+
+
+def site_list(directory: Path, invitation: Invitation) -> SiteList:
+    """Returns the site list that a site uses. The site can be running."""
+    if not confirmed(directory, invitation):
+        raise ConfigurationError(
+            f"{str(directory)!r} given; the directory of `join` in this study is needed", field="--state"
+        )
+    return SiteList(invitation).newest(saved.read(directory / PROGRESS, Progress()).sites)
+
+
+@contextmanager
+def opened(directory: Path, invitation: Invitation, examples: Sequence[Example]) -> Iterator[SiteState]:
+    """Opens and locks a state directory, which is created if it is missing.
+
+    Raises:
+        ConfigurationError: It is in use, or has been in a round with other rows or files.
+        LabelAlreadyReleased: It has been in a round of another study.
+    """
+    with ExitStack() as stack:
+        try:
+            directory.mkdir(mode=0o700, exist_ok=True)
+            lock = os.open(directory, os.O_RDONLY)
+            stack.callback(os.close, lock)
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except OSError as exc:
+            why = "another `join` runs with it" if isinstance(exc, BlockingIOError) else exc.strerror
+            raise ConfigurationError(f"{str(directory)!r} can't be used: {why}", field="--state") from exc
+        progress = Saved(directory / PROGRESS, saved.read(directory / PROGRESS, Progress()))
+        before, secret = progress.now, _secret(directory / "site.key")
+        table = hmac.digest(
+            derive_seed(secret, "table"), messages.encode([(one.features, one.label) for one in examples]), "sha256"
+        )
+        bound = before.opening is not None or before.attempts > 0
+        if bound and before.study != invitation.digest:
+            raise LabelAlreadyReleased(f"{str(directory)!r} has been in a round of another study. Labels spent")
+        if bound and before.table != table:
+            raise ConfigurationError(
+                "its rows have changed since they were in a round; give the same rows in the same order", field="TABLE"
+            )
+        rows = []
+        for number, example in enumerate(examples, 1):
+            randomness = Secret(derive_seed(secret, f"row {number}"))
+            keys, cluster = Keys(randomness.identity()), int(invitation.clustering.assign(example.features)[0])
+            store = Store(directory / f"row-{number}.state", peer_id=keys.peer_id.hex(), another_roster=True)
+            stack.enter_context(closing(store))
+            rows.append(Row(example=example, cluster=cluster, randomness=randomness, keys=keys, store=store))
+        ledgers = tuple(row.store.state_id for row in rows)
+        if bound and before.ledgers != ledgers:
+            raise ConfigurationError(
+                f"a file row-N.state in {str(directory)!r} was removed or replaced; put it back", field="--state"
+            )
+        if before.study != invitation.digest:
+            progress.now = Progress()
+        progress.change(study=invitation.digest, table=table, ledgers=ledgers)
+        sites = SiteList(invitation).newest(progress.now.sites)
+        yield SiteState(
+            directory=directory, keys=Keys(Secret(secret).identity()), rows=rows, progress=progress, sites=sites
+        )
+
+
+def _secret(file: Path) -> bytes:
+    if not file.exists():
+        durable_files.replace(file, os.urandom(32).hex().encode() + b"\n")
+        durable_files.sync(file.absolute().parent.parent)
+    try:
+        return bytes.fromhex(file.read_text(encoding="ascii"))
+    except ValueError as exc:
+        raise ConfigurationError(f"{str(file)!r} is damaged; put the site's key back", field="--state") from exc

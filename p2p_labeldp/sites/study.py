@@ -1,0 +1,194 @@
+"""Description of a study, as its office writes it in a TOML file."""
+
+from __future__ import annotations
+
+import ipaddress
+import math
+import reprlib
+from collections.abc import Collection
+from datetime import UTC, date, datetime, time
+from typing import Annotated
+
+import msgspec
+from msgspec import Meta
+
+from p2p_labeldp.config.sections import ModelName
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.labels import LabelSpace
+from p2p_labeldp.protocol.address import parse_place
+
+MAX_SITES = 64  # a roll call has a call for each pair of sites
+MAX_ROWS = 200  # of a site; each row keeps two files open, and 1,024 is a common limit
+MAX_CLUSTERS = 100
+MAX_FEATURES = 200  # so that the centres of all clusters fit into one message
+PULSES_A_PHASE = 10
+LONGEST_PULSE_SECONDS = 15.0
+
+Name = Annotated[str, Meta(min_length=1, max_length=80)]
+
+
+class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """Base class of the tables of the file."""
+
+
+class Service(Part, frozen=True, kw_only=True):
+    """The learner or a relay."""
+
+    address: Annotated[str, Meta(max_length=300)]
+    """``https://HOST:PORT`` or ``http://HOST:PORT``."""
+    id: Annotated[str, Meta(max_length=300)]
+    """File with the id that ``keygen`` printed, relative to the description; or that id."""
+    run_by: Name
+    """Organisation that runs it. Sites decide by it whether learner and relay could work together."""
+
+    def __post_init__(self) -> None:
+        if not self.address.startswith(("https://", "http://")):
+            raise ConfigurationError(f"{self.address!r} given; https://HOST:PORT is needed, or http", field="address")
+        self.place()
+        _check_names([self.run_by], "run_by")
+
+    @property
+    def secure(self) -> bool:
+        """Whether connections use TLS."""
+        return self.address.startswith("https")
+
+    def place(self) -> tuple[str, int]:
+        """Returns host and port."""
+        return parse_place(self.address.partition("://")[2])
+
+
+class Feature(Part, frozen=True, kw_only=True):
+    """A public column of numbers that every site has."""
+
+    range: tuple[float, float]
+    """Smallest and largest value. A value outside it is refused, because it usually has another unit."""
+    unit: Annotated[str, Meta(max_length=80)] = ""
+    missing: float | None = None
+    """Value for empty cells. Default: they are refused."""
+
+
+class Start(Part, frozen=True, kw_only=True):
+    """Rule by which a round starts."""
+
+    enough: int
+    """It starts as soon as this many sites are present and reach each other."""
+    least: Annotated[int, Meta(ge=3)]
+    """No roster has rows of fewer sites."""
+    latest: Annotated[tuple[Annotated[datetime, Meta(tz=True)], ...], Meta(max_length=100)] = ()
+    """At these times it also starts with ``least`` sites."""
+
+
+class Clusters(Part, frozen=True, kw_only=True):
+    """Public clusters of similar rows."""
+
+    count: Annotated[int, Meta(ge=1, le=MAX_CLUSTERS)] = 1
+    table: str | None = None
+    """Table of public features that ``invite`` fits the clusters to, relative to the description."""
+    minimum_size: Annotated[int, Meta(ge=0)] = 0
+    """Fewest rows of a roster, if that is more than ``start.least``. Larger rosters need fewer flips."""
+
+
+class Study(Part, frozen=True, kw_only=True):
+    """Everything that the parties of a study agree on."""
+
+    title: Name
+    sites: Annotated[tuple[Name, ...], Meta(min_length=3, max_length=MAX_SITES)]
+    label: Name
+    """Name of the private column."""
+    classes: tuple[Name, ...]
+    features: Annotated[dict[Name, Feature], Meta(min_length=1, max_length=MAX_FEATURES)]
+    last_day: date
+    """No round starts after this day (UTC)."""
+    start: Start
+    learner: Service
+    relays: Annotated[tuple[Service, ...], Meta(max_length=2)] = ()
+    epsilon: Annotated[float, Meta(ge=0.01, le=20)] = 1.0
+    """Against the learner alone, for all attempts together."""
+    attempts: Annotated[int, Meta(ge=1, le=5)] = 3
+    """Rounds in which a label can be exchanged; only one has reports. More attempts need more flips."""
+    tolerated_loss: Annotated[float, Meta(ge=0, le=0.25)] = 0.05
+    """Share of a roster's answers that may be missing."""
+    max_rows: Annotated[int, Meta(ge=1, le=MAX_ROWS)] = 1
+    """Most rows of one site."""
+    clusters: Clusters = Clusters()
+    model: ModelName = "logistic_regression"
+    networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()
+    """Private networks in which sites may be called, such as ``10.8.0.0/16``. Default: only public addresses."""
+    phase_seconds: Annotated[float, Meta(ge=1, le=3600)] = 600.0
+    """Length of each of the three phases. By default a site has time to restart within one."""
+
+    def __post_init__(self) -> None:
+        _check_names([self.title], "title")
+        _check_names(self.sites, "sites")
+        _check_names(self.classes, "classes")
+        _check_names([*self.features, self.label], "features and label")
+        with renaming_field({"label space": "classes"}):
+            LabelSpace(classes=self.classes)
+        if not self.start.least <= self.start.enough <= len(self.sites):
+            allowed = f"start.least ({self.start.least}) to the number of sites ({len(self.sites)})"
+            raise ConfigurationError(f"{self.start.enough} given; {allowed} is possible", field="start.enough")
+        if self.minimum_size > self.most_rows:
+            raise ConfigurationError(
+                f"{self.minimum_size} given, but all sites have at most {self.most_rows} rows; raise max_rows",
+                field="clusters.minimum_size",
+            )
+        if self.clusters.count > 1 and self.clusters.table is None:
+            raise ConfigurationError("missing; name a table of public features", field="clusters.table")
+        for name, feature in self.features.items():
+            low, high = feature.range
+            if not 0 < high - low < math.inf or not (feature.missing is None or low <= feature.missing <= high):
+                raise ConfigurationError(
+                    f"{list(feature.range)} given; two increasing numbers are needed, with `missing` between them",
+                    field=f"features.{name}.range",
+                )
+        for network in self.networks:
+            try:
+                ipaddress.ip_network(network)
+            except ValueError as exc:
+                raise ConfigurationError(
+                    f"{reprlib.repr(network)} given; a network such as 10.8.0.0/16 is needed", field="networks"
+                ) from exc
+
+    @property
+    def minimum_size(self) -> int:
+        """Fewest members of a roster."""
+        return max(self.start.least, self.clusters.minimum_size)
+
+    @property
+    def most_rows(self) -> int:
+        """Most members of a roster."""
+        return len(self.sites) * self.max_rows
+
+    @property
+    def pulse(self) -> float:
+        """Seconds between two messages of a site to the learner."""
+        return min(self.phase_seconds / PULSES_A_PHASE, LONGEST_PULSE_SECONDS)
+
+    @property
+    def last_start(self) -> float:
+        """End of the last day, Unix seconds."""
+        return datetime.combine(self.last_day, time.max, UTC).timestamp()
+
+    @property
+    def end(self) -> float:
+        """Time at which all parties give up a round that has started, Unix seconds: one day later."""
+        return self.last_start + 86_400
+
+    def may_call(self, ip: str) -> bool:
+        """Whether a site may be called at this IP address. Otherwise it could make others scan their own networks."""
+        address = ipaddress.ip_address(ip)
+        address = getattr(address, "ipv4_mapped", None) or address
+        # IPv6 outside 2000::/3 is "reserved", which includes the prefix that gateways translate to IPv4.
+        public = address.is_global and not address.is_multicast and not address.is_reserved
+        public = public and not getattr(address, "is_site_local", False) and not getattr(address, "sixtofour", None)
+        return public or any(address in ipaddress.ip_network(network) for network in self.networks)
+
+
+def _check_names(names: Collection[str], field: str) -> None:
+    seen = set()
+    for name in names:
+        if not name.isprintable() or name != name.strip():
+            raise ConfigurationError(f"{name!r} given; remove control characters and outer spaces", field=field)
+        if name.casefold() in seen:
+            raise ConfigurationError(f"{name!r} is given twice; give each name once", field=field)
+        seen.add(name.casefold())

@@ -1,0 +1,140 @@
+"""Input and output of the commands of a study."""
+
+import io
+import os
+from pathlib import Path
+
+import pytest
+
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.cli.options.study import Lines
+from p2p_labeldp.sites import codes, invitation
+from p2p_labeldp.sites.endings import Ending, Exit
+from sites.small import described, invited
+
+JOIN = ["join", "heart.invite", "patients.csv", "--site", "Graz"]
+
+
+@pytest.fixture
+def refusal(capsys):
+    """Returns the one line with which a command refuses its input."""
+
+    def run(*arguments):
+        assert main(list(arguments)) == 2
+        [line] = capsys.readouterr().err.splitlines()
+        assert not Path("patients.csv.site").exists()
+        return line
+
+    return run
+
+
+@pytest.fixture
+def code(monkeypatch):
+    """Code of a study in which ``join`` ends with status 0 as soon as it would use the network."""
+
+    async def take_part(*_arguments, **_options):
+        return Ending(Exit.REPORTED, "reported")
+
+    monkeypatch.setattr("p2p_labeldp.sites.site.take_part", take_part)
+    Path("patients.csv").write_text("ward;Age;diagnosis\nA;61,5;Yes\n")
+    return codes.code_of(invited().digest)
+
+
+def test_the_code_is_typed_once_in_any_spelling_and_line_ends_do_not_matter(code, monkeypatch, capsys):
+    Path("heart.invite").write_bytes(Path("heart.invite").read_bytes().replace(b"\n", b"\r\n"))
+    monkeypatch.setattr("sys.stdin", io.StringIO(code.lower().replace("-", " ").replace("0", "o") + "\n"))
+    assert main(JOIN) == main(JOIN) == 0
+    shown = capsys.readouterr().err
+    assert shown.count("Study code") == 1
+    assert "any one site" in shown
+    invited("outsider")
+    assert main(JOIN) == 2
+
+
+def test_a_forged_invitation_is_refused_and_its_code_is_not_shown(code, refusal):
+    forged = codes.code_of(invited("outsider").digest)
+    line = refusal(*JOIN, "--code", code)
+    assert "forged" in line
+    assert forged not in line
+
+
+def test_a_changed_invitation_is_refused(code, refusal):
+    Path("heart.invite").write_text("epsilon = 9\n" + Path("heart.invite").read_text())
+    assert "was changed" in refusal(*JOIN, "--code", code)
+
+
+@pytest.mark.parametrize("content", [b"", b"\xff", b"[" * 600_000, b'\nsignature = "00"'], ids=len)
+def test_other_files_are_no_invitation(code, refusal, content):
+    Path("heart.invite").write_bytes(content)
+    assert "INVITATION: " in refusal(*JOIN)
+
+
+def test_an_invitation_of_another_protocol_is_refused(code, refusal, monkeypatch):
+    monkeypatch.setattr(invitation, "PROTOCOL", 0)
+    assert "protocol 1 given" in refusal(*JOIN)
+
+
+@pytest.mark.parametrize(
+    ("table", "why"),
+    [
+        ("age,diagnosis\n730,yes", "line 2: 'age' is 730; the study needs 0 to 120 years"),
+        ("age,diagnosis\n,yes", "'age' is empty"),
+        ("age,diagnosis\nold,yes", "'old'"),
+        ("age,diagnosis\n50,secret", "must be one of no, yes"),
+        ("age,outcome\n50,yes", "'diagnosis'"),
+        ("years,diagnosis\n50,yes", "no column 'age'"),
+        ("age,diagnosis\n50,yes\n51,no", "2 rows given"),
+    ],
+)
+def test_a_table_that_does_not_fit_is_refused(code, refusal, table, why):
+    Path("patients.csv").write_text(table)
+    line = refusal(*JOIN, "--code", code)
+    assert why in line
+    assert "secret" not in line
+
+
+@pytest.mark.parametrize("limit", ["--max-epsilon=0.9", "--max-local-epsilon=1.1", "--max-colluder-epsilon=1.1"])
+def test_a_site_refuses_a_study_above_its_limit(code, limit):
+    assert main([*JOIN, "--code", code, limit]) == 5
+
+
+@pytest.mark.parametrize(
+    ("change", "why"),
+    [
+        ({"start": "{ enough = 9, least = 3 }"}, "start.enough: 9 given"),
+        ({"start": "{ enough = 3, least = 2 }"}, "start.least: 2 given"),
+        ({"sites": r'["A", "B", "\u001b[2J"]'}, "control characters"),
+        ({"sites": '["A", "B", "a"]'}, "twice"),
+        ({"label": '"age"'}, "twice"),
+        ({"epsilon": "nan"}, "epsilon: nan given"),
+        ({"last_day": "2001-01-01"}, "has passed"),
+        ({"colour": "1"}, "unknown field `colour`"),
+        ({"networks": '["lan"]'}, "networks: 'lan' given"),
+        ({"relays": '[{ address = "http://localhost:1", id = "relay.key", run_by = "x" }]'}, "NAME.id"),
+    ],
+)
+def test_an_impossible_study_is_refused(refusal, change, why):
+    assert why in refusal("invite", str(described(**change)), "--key", "office.key", "--out", "heart.invite")
+
+
+def test_each_role_needs_its_own_key(code, refusal):
+    assert "other parties" in refusal("invite", "heart.toml", "--key", "learner.key", "--out", "other.invite")
+    for command in (["admit", code], ["relay"], ["learner", "--out", "heart"]):
+        assert "--key: 'outsider.key' given" in refusal(*command, "heart.invite", "--key", "outsider.key")
+
+
+def test_doctor_names_the_services_that_do_not_answer(code, capsys):
+    assert main(["doctor", "heart.invite"]) == 1
+    assert capsys.readouterr().out.count("nothing listens there") == 2
+
+
+def test_text_of_other_parties_cannot_control_the_terminal(capsys):
+    Lines().say("a\x1b]0;b\nc")
+    assert capsys.readouterr().err == "a?]0;b?c\n"
+
+
+def test_keygen_syncs_key_and_folder_before_it_prints_the_id(monkeypatch, capsys):
+    synced = {}
+    monkeypatch.setattr(os, "fsync", lambda file: synced.update({os.fstat(file).st_ino: capsys.readouterr().out}))
+    assert main(["keygen", "new.key"]) == 0
+    assert synced == {os.stat("new.key").st_ino: "", os.stat(".").st_ino: ""}

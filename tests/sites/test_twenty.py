@@ -1,0 +1,25 @@
+"""Twenty sites in network namespaces, with one command each."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from network.hosts import why_not
+
+pytestmark = pytest.mark.processes
+
+
+def test_all_sites_that_can_take_part_report_and_the_others_are_told_why(tmp_path):
+    if (why := why_not()) is not None:
+        pytest.skip(why)
+    environment = {**os.environ, "OPENBLAS_NUM_THREADS": "1", "TMPDIR": str(tmp_path), "PYTHONUTF8": "1"}
+    command = [sys.executable, "-m", "sites.twenty"]
+    done = subprocess.run(command, cwd=Path(__file__).parents[1], env=environment, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+    found = json.loads(done.stdout)
+    assert (found["reported"], found["free"], found["spent"]) == (18, ["Graz", "Turin"], [])
+    assert "had no answer from 10.213.77.1:7801 (firewall?)" in found["last"]["Graz"]
+    assert "s ahead of the learner's" in found["last"]["Turin"]
