@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import re
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
@@ -50,7 +51,8 @@ Example:
 
 \b
     p2p-labeldp deploy k8s breast-cancer --peers 400 --shards 40 --image registry.example/p2p-labeldp --out round
-    kubectl create -f round/peers.yaml && kubectl wait --for=jsonpath='{.status.ready}'=40 job/p2p-peers
+    kubectl create -f round/peers.yaml
+    kubectl wait --timeout=10m --for=jsonpath='{.status.ready}'=40 job/p2p-peers
     kubectl create -f round/learner.yaml
 """
 
@@ -127,8 +129,16 @@ def k8s(
     examples: Examples = None,
     image: Image = "p2p-labeldp",
     overrides: Overrides = None,
+    storage_class: Annotated[
+        str | None,
+        typer.Option(metavar="NAME", help="Storage class with ReadWriteMany. With it, peers outlast their pods."),
+    ] = None,
 ) -> None:
     """See ``K8S_HELP``."""
+    if storage_class is not None and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", storage_class):
+        raise ConfigurationError(
+            f"{storage_class[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
+        )
     from p2p_labeldp.deployment import kubernetes
     from p2p_labeldp.deployment import plan as planning
     from p2p_labeldp.deployment.files import as_yaml, write
@@ -141,9 +151,12 @@ def k8s(
     hosts = [kubernetes.shard_host(i) for i in range(shards)]
     made = _plan(configuration, peers, hosts, kubernetes.LEARNER, examples, overrides, machine_limits.read().cores)
     untried = "Fits the API's schema; never tried on a cluster. Contains secrets."
-    first = as_yaml(kubernetes.peers(made, image=image), heading=f"{peers} peers in {shards} pods. {untried}")
+    first = as_yaml(
+        kubernetes.peers(made, image=image, storage_class=storage_class),
+        heading=f"{peers} peers in {shards} pods. {untried}",
+    )
     then = as_yaml(
-        kubernetes.learner(made, image=image, configuration=_source(configuration)),
+        kubernetes.learner(made, image=image, storage_class=storage_class, configuration=_source(configuration)),
         heading=f"The learner. Create it after the peers are ready: it opens the round when it starts. {untried}",
     )
     write(out, public={}, secret={"peers.yaml": first, "learner.yaml": then})

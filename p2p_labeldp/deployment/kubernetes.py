@@ -1,7 +1,8 @@
 """Writes the Kubernetes files: a Job for the peers, a headless service for their host names, and the learner's Job.
 
-Each pod of peers sees only its own secrets; its node has those of all its pods. State exists as long as the pod: a
-container that crashes continues after its restart. If a pod is lost, so is the record of released labels.
+Each pod of peers sees only its own secrets; its node has those of all its pods. The learner's state and result are in
+a volume claim. The pods of one Job can only share a claim, so peers have one if a storage class allows that. Otherwise
+their state exists as long as the pod: a container that crashes continues, but a lost pod loses its ledgers.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from p2p_labeldp.deployment.plan import FIRST_PORT, INDEXES, LEARNER_PORT, SECRE
 from p2p_labeldp.errors import ConfigurationError
 
 PEERS, LEARNER = "p2p-peers", "p2p-learner"
+RESTARTS = 1_000_000  # Kubernetes counts those of all pods together, and by default ends the whole Job after 6
 USER = 10_001  # of the image
 _HEALTH = (
     "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
@@ -37,8 +39,10 @@ def check(shards: int) -> None:
         raise ConfigurationError(f"{shards} given; an Indexed Job can have at most {INDEXES}", field="--shards")
 
 
-def peers(plan: Plan, *, image: str) -> list[dict[str, Any]]:
+def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[dict[str, Any]]:
     """Returns the peers' documents. Create them first: the peers wait for the learner.
+
+    With ``storage_class``, which must allow ReadWriteMany, each pod has its own folder in one volume claim.
 
     Raises:
         ConfigurationError: A shard is too large for a Secret.
@@ -74,16 +78,20 @@ def peers(plan: Plan, *, image: str) -> list[dict[str, Any]]:
     }
     job = _job(PEERS, pod)
     job["spec"] |= {"completionMode": "Indexed", "completions": count, "parallelism": count}
-    return [service, *secrets, job]
+    if storage_class is None:
+        return [service, *secrets, job]
+    pod["containers"][0]["volumeMounts"][0]["subPathExpr"] = "shard-$(JOB_COMPLETION_INDEX)"
+    return [service, *secrets, _keep_state(job, "ReadWriteMany", storage_class), job]
 
 
-def learner(plan: Plan, *, image: str, configuration: str) -> list[dict[str, Any]]:
+def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | None = None) -> list[dict[str, Any]]:
     """Returns the learner's documents. Create them when the peers run: the learner opens the round when it starts.
 
     Args:
         plan: The deployment.
         image: The image.
         configuration: Text of the configuration file.
+        storage_class: Storage class of its volume claim. Default: that of the cluster.
     """
     pod = _pod(
         LEARNER,
@@ -116,7 +124,9 @@ def learner(plan: Plan, *, image: str, configuration: str) -> list[dict[str, Any
         "metadata": {"name": LEARNER},
         "data": {"round.toml": configuration},
     }
-    return [service, _secret(LEARNER, "learner.key", plan.learner_key + "\n"), config_map, _job(LEARNER, pod)]
+    job = _job(LEARNER, pod)
+    claim = _keep_state(job, "ReadWriteOnce", storage_class)
+    return [service, _secret(LEARNER, "learner.key", plan.learner_key + "\n"), config_map, claim, job]
 
 
 def encoded(shard: msgspec.Struct) -> str:
@@ -139,12 +149,33 @@ def _secret(name: str, key: str, text: str) -> dict[str, Any]:
     }
 
 
+def _keep_state(job: dict[str, Any], access: str, storage_class: str | None) -> dict[str, Any]:
+    """Moves the state of a Job into a volume claim, and returns the claim. Then a new pod can do each restart."""
+    name, pod = job["metadata"]["name"], job["spec"]["template"]["spec"]
+    pod["volumes"][0] = {"name": "state", "persistentVolumeClaim": {"claimName": name}}
+    pod["restartPolicy"] = "Never"  # a podFailurePolicy requires it
+    job["spec"]["podFailurePolicy"] = {
+        "rules": [
+            {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
+            {"action": "FailJob", "onExitCodes": {"operator": "In", "values": [2]}},  # invalid input stays invalid
+        ]
+    }
+    spec: dict[str, Any] = {"accessModes": [access], "resources": {"requests": {"storage": "5Gi"}}}
+    if storage_class is not None:
+        spec["storageClassName"] = storage_class
+    return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name}, "spec": spec}
+
+
 def _job(name: str, pod: dict[str, Any]) -> dict[str, Any]:
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",
         "metadata": {"name": name, "labels": {"app": name}},
-        "spec": {"backoffLimit": 6, "template": {"metadata": {"labels": {"app": name}}, "spec": pod}},
+        "spec": {
+            "backoffLimit": RESTARTS,
+            "podReplacementPolicy": "Failed",  # never two pods with one key
+            "template": {"metadata": {"labels": {"app": name}}, "spec": pod},
+        },
     }
 
 

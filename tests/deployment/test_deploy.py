@@ -87,7 +87,28 @@ def test_kubernetes_files_match_the_schema_of_the_api(deployed):
         for document in documents(file):
             kubernetes_validate.validate(document, version, strict=True)
             kinds.append(document["kind"])
-    assert kinds == ["Service", *["Secret"] * 4, "Job", "Service", "Secret", "ConfigMap", "Job"]
+    assert kinds == [
+        "Service",
+        *["Secret"] * 4,
+        "Job",
+        "Service",
+        "Secret",
+        "ConfigMap",
+        "PersistentVolumeClaim",
+        "Job",
+    ]
+
+
+def test_state_outlasts_pods_and_restarts_do_not_end_the_job(deployed):
+    out = deployed("k8s", *SMALL, "--storage-class", "shared")
+    for file in (out / "peers.yaml", out / "learner.yaml", Path(__file__).parents[2] / "configs/deploy/site.yaml"):
+        *_, claim, job = documents(file)
+        for document in (claim, job):
+            kubernetes_validate.validate(document, kubernetes_validate.latest_version(), strict=True)
+        pod = job["spec"]["template"]["spec"]
+        assert pod["volumes"][0] == {"name": "state", "persistentVolumeClaim": {"claimName": claim["metadata"]["name"]}}
+        assert (pod["restartPolicy"], job["spec"]["podReplacementPolicy"]) == ("Never", "Failed")
+        assert job["spec"]["backoffLimit"] > 1000
 
 
 def test_the_schema_finds_a_misspelt_field(deployed):

@@ -233,6 +233,7 @@ class Dashboard:
     async def _tell(self, request: web.BaseRequest) -> web.StreamResponse:
         """Serves one viewer until it disconnects or the round ends. Only its version is stored."""
         response = web.StreamResponse(headers={**_HEADERS, "Content-Type": "text/event-stream; charset=utf-8"})
+        response.headers["X-Accel-Buffering"] = "no"  # nginx would hold events back until its buffer is full
         seen, quiet, ended = self._version_of(request.headers.get("Last-Event-ID", "")), 0.0, False
         with suppress(OSError, TimeoutError):
             await response.prepare(request)

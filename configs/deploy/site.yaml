@@ -1,0 +1,44 @@
+# One site of a study on Kubernetes, with outgoing connections only. Fits the API's schema; never tried on a cluster.
+# Set the image and the site's name below, then:
+#
+#   kubectl create secret generic p2p-site --from-file=study.invite=heart.invite \
+#       --from-file=table.csv=patients.csv --from-literal=code=STUDY_CODE
+#   kubectl create -f site.yaml
+#   kubectl logs --follow --pod-running-timeout=10m job/p2p-site      # shows the site code
+#
+# Keep the claim after the study: it has the ledgers and the receipts.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: p2p-site}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 5Gi}}
+---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: p2p-site}
+spec:
+  backoffLimit: 1000000
+  podReplacementPolicy: Failed  # never two pods with one key
+  podFailurePolicy:
+    rules:
+      - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
+      - {action: FailJob, onExitCodes: {operator: In, values: [2, 3, 4, 5]}}  # a restart would end the same way
+  template:
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      securityContext:
+        {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: site
+          image: REGISTRY/p2p-labeldp
+          args: [join, /study/study.invite, /study/table.csv, --site, NAME, --code, $(CODE), --state, /state/site]
+          env: [{name: CODE, valueFrom: {secretKeyRef: {name: p2p-site, key: code}}}]
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: state, mountPath: /state}
+            - {name: study, mountPath: /study, readOnly: true}
+      volumes:
+        - {name: state, persistentVolumeClaim: {claimName: p2p-site}}
+        - {name: study, secret: {secretName: p2p-site, defaultMode: 288}}  # 0440

@@ -1,0 +1,63 @@
+"""The settings in ``configs/deploy``, with the real nginx and HAProxy."""
+
+import asyncio
+import shutil
+import socket
+import subprocess
+import time
+import urllib.request
+from pathlib import Path
+
+import pytest
+from free_ports import free_ports
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.network.http import HttpClient, HttpServer
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.reports.dashboard import Kind, serving
+
+SETTINGS = Path(__file__).parents[2] / "configs/deploy"
+HOST = "127.0.0.1"
+
+
+@pytest.fixture(params=["nginx.conf", "haproxy.cfg"])
+def ports(request, tmp_path):
+    """Runs the proxy. Returns its port, and those of the party and the dashboard behind it."""
+    program = request.param.partition(".")[0]
+    if shutil.which(program) is None:
+        pytest.skip(f"needs {program}")
+    text, ports, file = (SETTINGS / request.param).read_text(), free_ports(3), tmp_path / "settings"
+    for address, port in zip(("192.0.2.7:7800", "127.0.0.1:7800", "127.0.0.1:7880"), ports, strict=True):
+        text = text.replace(address, f"{HOST}:{port}")
+    options = ["-db", "-f", file]
+    if program == "nginx":
+        folders = "".join(f"{one}_temp_path {one};" for one in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        text = f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {folders}\n{text} }}"
+        options = ["-p", tmp_path, "-e", "stderr", "-c", file]
+    file.write_text(text)
+    with subprocess.Popen([program, *options]) as proxy:
+        while proxy.poll() is None:
+            with socket.socket() as probe:
+                if probe.connect_ex((HOST, ports[0])) == 0:
+                    break
+            time.sleep(0.05)
+        yield ports
+        proxy.kill()
+
+
+async def test_the_longest_signed_message_and_its_reply_pass(ports):
+    keys, body = Keys(bytes(32)), bytes(1 << 20)
+    server = HttpServer(keys.signing_key, lambda _sender, body: asyncio.sleep(0, body))
+    await server.start(HOST, ports[1])
+    async with HttpClient() as client:
+        assert await client.post(keys.signing_key, Address(keys.peer_id, HOST, ports[0]), body, timeout=60) == body
+    await server.close()
+
+
+def test_events_of_the_dashboard_arrive_while_the_round_runs(ports):
+    request = urllib.request.Request(f"http://{HOST}:{ports[0]}/dashboard/events", headers={"Host": "study.example"})
+    with (
+        serving((HOST, ports[2]), title="round", kind=Kind("learner"), say=print),
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as events,
+    ):
+        assert b"event: state\n" in events
