@@ -54,6 +54,11 @@ class Reason(StrEnum):
     NO_RECEIPT = "no_receipt"
     BAD_BOX = "bad_box"
     CRASHED = "crashed"
+    TOO_FEW_DEALT = "too_few_dealt"
+    TOO_FEW_SUMMED = "too_few_summed"
+    NOT_CONFIRMED = "not_confirmed"
+    NOT_SUMMED = "not_summed"
+    BAD_SUM = "bad_sum"
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, tag_field="fact", tag="Fact"):
@@ -181,10 +186,28 @@ class Reported(Event, frozen=True, tag=True):
 
 
 class Accepted(Event, frozen=True, tag=True):
-    """The learner accepted the report of ``peer``. The label in it is the flipped label of the selected member."""
+    """The learner accepted the report of ``peer``. The label in it is the flipped label of the selected member.
+
+    With masked counts, the learner drew the label from the noisy counts of the cluster.
+    """
 
     cluster: int
     label: int
+
+
+class Counted(Event, frozen=True, tag=True):
+    """The learner got the noisy count of each class in a cluster of which ``members`` were summed."""
+
+    cluster: int
+    members: int
+    counts: tuple[int, ...]
+
+
+class SumEnded(Event, frozen=True, tag=True):
+    """The masked sum of a group is over. If there is no sum, ``failure`` says why."""
+
+    group: int
+    failure: Reason | None = None
 
 
 class Rejected(Event, frozen=True, tag=True):
@@ -262,6 +285,8 @@ AnyFact: TypeAlias = (
     | Tallied
     | Reported
     | Accepted
+    | Counted
+    | SumEnded
     | Rejected
     | Ended
     | Contributed

@@ -325,27 +325,50 @@ class ShareWords:
     Args:
         seed: Seed of the run; None takes words from the operating system.
         round_number: Another round has other words.
+        first: Number of the peer that counts as peer 0 here.
     """
 
-    def __init__(self, seed: int | None, round_number: int = 0) -> None:
-        self._seed, self._round = seed, round_number
+    def __init__(self, seed: int | None, round_number: int = 0, first: int = 0) -> None:
+        self._seed, self._round, self._first = seed, round_number, first
 
     def of(self, start: int, count: int, width: int) -> npt.NDArray[np.uint64]:
         """Returns ``width`` words for each of the peers ``start`` to ``start + count - 1``, shape (count, width)."""
         if self._seed is None:
-            return np.frombuffer(os.urandom(8 * width * count), dtype=np.uint64).reshape(count, width)
+            return self._secret(count * width).reshape(count, width)
         blocks = -(-width // WORDS_PER_PEER)
-        drawn = words(self._seed, Stream.SHARES + self._round, start * blocks, count * blocks)
+        drawn = words(self._seed, Stream.SHARES + self._round, (self._first + start) * blocks, count * blocks)
         return drawn.reshape(count, blocks * WORDS_PER_PEER)[:, :width]
 
     def further(self, peer: int, index: int) -> Iterator[int]:
         """Yields more words for word ``index`` of a peer."""
         if self._seed is None:
             while True:
-                yield int.from_bytes(os.urandom(8), "big")
-        generator = _philox(self._seed, Stream.UNDECIDED + self._round, (peer << 64) + (index << 32))
+                yield int(self._secret(1)[0])
+        generator = _philox(self._seed, Stream.UNDECIDED + self._round, (self._first + peer << 64) + (index << 32))
         while True:
             yield int(generator.random_raw())
+
+    def _secret(self, count: int) -> npt.NDArray[np.uint64]:
+        return np.frombuffer(os.urandom(8 * count), dtype=np.uint64)
+
+
+class _KeyedShareWords(ShareWords):
+    def __init__(self, key: bytes) -> None:
+        super().__init__(None)
+        self._generator = keyed_stream.generator(key)
+
+    def _secret(self, count: int) -> npt.NDArray[np.uint64]:
+        return keyed_stream.random_words(self._generator, count)
+
+
+def own_share_words(choices: Randomness, *, label_id: str, round_id: bytes, roster: bytes) -> ShareWords:
+    """Returns the words of one peer's noise share, as those of peer 0.
+
+    A deployed peer has other noise in each roster: two sums with the same noise would differ by exact values.
+    """
+    if isinstance(choices, Replay):
+        return ShareWords(choices.seed, choices.round_number, first=choices.ordinal)
+    return _KeyedShareWords(Secret(choices.identity())._mac("noise share", label_id.encode(), round_id, roster))
 
 
 def numpy_generator(seed: int, stream: Stream, ordinal: int = 0) -> Any:

@@ -8,6 +8,9 @@ two Polya variables of shape rho = r/h:
 Changing a count by one changes the probability of an outcome by a factor of at most D(0)/D(1) if r < h, and of e^(1/t)
 otherwise. With more than two classes a changed label changes two counts. Delta stays 0 in both cases.
 
+This assumes that the learner sees only the sum. More malicious members than the group allows for can help it to uncover
+a single vector; then r = 1.
+
 Source: Harrison, Manurangsi, "Infinitely divisible noise for differential privacy" (arXiv 2504.05202).
 """
 
@@ -19,6 +22,7 @@ from fractions import Fraction
 import numpy as np
 
 from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 
 ROUNDING = 1e-9
@@ -42,6 +46,11 @@ def epsilon(*, honest: int, shares: int, noise_scale: Fraction, num_classes: int
     if honest >= shares:
         return changed / float(noise_scale)
     return changed * (math.log(_ratio(honest / shares, 1 / float(noise_scale))) + ROUNDING)
+
+
+def local_epsilon(mechanism: MaskedCounts, group: Group) -> float:
+    """Returns the epsilon of a member's own share of the noise. It holds whatever all others do."""
+    return epsilon(honest=1, shares=group.honest, noise_scale=mechanism.noise_scale, num_classes=mechanism.num_classes)
 
 
 def _ratio(shape: float, rate: float) -> float:

@@ -197,7 +197,6 @@ def check(
 def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[str]:
     from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
     from p2p_labeldp.protocol.peer.policy import disagreement
-    from p2p_labeldp.protocol.roster import plan_for
 
     terms = opened.manifest
     reasons = _late(terms)
@@ -210,16 +209,28 @@ def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[s
         if size < terms.minimum_size:
             reasons.append(f"size {size}: the round needs at least {terms.minimum_size} members")
             continue
-        plan = plan_for(size, terms)
-        about = policy.against_roster(
-            size=size,
-            holding_minimum=plan.holding_minimum,
-            flip_probability=plan.flip_probability,
-            num_classes=len(opened.label_space),
-        )
-        if about is not None:
+        if (about := _against_size(opened, policy, size)) is not None:
             reasons.append(f"size {size}: {about}")
     return reasons
+
+
+def _against_size(opened: OpenedManifest, policy: Policy, size: int) -> str | None:
+    from p2p_labeldp.protocol.roster import plan_for
+    from p2p_labeldp.protocol.summing.counts import mechanism_of
+
+    if opened.manifest.masking is not None:
+        try:
+            mechanism = mechanism_of(opened)
+            return policy.against_sum(mechanism, mechanism.group(size).for_peers())
+        except ConfigurationError as exc:
+            return f"policy: {exc}"
+    plan = plan_for(size, opened.manifest)
+    return policy.against_roster(
+        size=size,
+        holding_minimum=plan.holding_minimum,
+        flip_probability=plan.flip_probability,
+        num_classes=len(opened.label_space),
+    )
 
 
 def _late(terms: Manifest) -> list[str]:
@@ -239,15 +250,22 @@ def _utc(seconds: float) -> str:
 
 def _described(opened: OpenedManifest) -> dict[str, Any]:
     terms = opened.manifest
-    ends = terms.deadlines
+    ends, masked = terms.deadlines, {}
+    if (masking := terms.masking) is not None:
+        masked = {
+            "mechanism": "masked_counts",
+            "colluding_share": masking.colluding_share,
+            "one_group": masking.one_group,
+        }
     return {
         "round": opened.round_id.hex(),
         "learner": opened.learner.hex(),
         "kind": "study" if terms.study else "deployment",
         "opened": terms.opened,
         "classes": list(terms.classes),
-        "clusters": opened.clustering.count,
+        "clusters": (opened.counted or opened.clustering).count,
         "features": opened.clustering.dimension,
+        **masked,
         "target_epsilon": terms.target_epsilon,
         "flip_probability": terms.flip_probability,
         "tolerated_loss": terms.tolerated_loss,

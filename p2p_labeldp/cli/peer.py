@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 HELP = """Take part in one round.
 
 EXAMPLE is a JSON file: {"features": [17.99, 10.38, ...], "label": "malignant"}. The label leaves this process only
-flipped, and encrypted for the learner.
+flipped, or with noise and under masks, and always encrypted for the learner.
 
 The --max-... options are this peer's own limits. The peer computes the guarantee of the round itself and takes no part
 if a limit is exceeded.
@@ -112,6 +112,13 @@ def command(
     tls_authority: TlsAuthority = None,
     log_json: LogJson = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    label_budget: Annotated[
+        float | None,
+        typer.Option(
+            metavar="E",
+            help="Allow masked sums beside other releases of the label, up to this epsilon in all.",
+        ),
+    ] = None,
 ) -> int:
     """See ``HELP``."""
     import time
@@ -126,7 +133,10 @@ def command(
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret
+    from p2p_labeldp.ranges import check_number
 
+    if label_budget is not None:
+        check_number(label_budget, "--label-budget", above=0)
     label_space = label_space_of(classes)
     held = read_example(example, label_space, label_id=label_id)
     policy = policy_of(
@@ -154,6 +164,7 @@ def command(
         state=None if state is None else Path(state),
         new_state=new_state,
         another_roster=another_roster,
+        label_budget=label_budget,
     )
     party = Party(
         keys=keys,

@@ -26,6 +26,7 @@ Examples:
     p2p-labeldp simulate --seed 285 --faults any
     p2p-labeldp simulate --seed 0 --faults crashes --scenarios 300
     p2p-labeldp simulate --seed 285 --faults any --only 0,2   # two of its faults
+    p2p-labeldp simulate --mechanism masked_counts --scenarios 20
 """
 
 MAX_SCENARIOS = 10**6
@@ -42,6 +43,9 @@ def command(
         str | None, typer.Option(metavar="I,J", help="Inject only these faults of a single scenario; '' for none.")
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
+    mechanism: Annotated[
+        str, typer.Option(metavar="resampling|masked_counts", help="What the peers run.")
+    ] = "resampling",
 ) -> int:
     """See ``HELP``."""
     if not 1 <= scenarios <= MAX_SCENARIOS:
@@ -55,18 +59,20 @@ def command(
         raise ConfigurationError(f"{faults!r} given; one of {', '.join(presets.NAMES)} is possible", field="--faults")
     if scenarios > 1 and only is not None:
         raise ConfigurationError("given with --scenarios; it chooses faults of a single scenario", field="--only")
-    return _one(seed, faults, only, as_json) if scenarios == 1 else _many(seed, faults, scenarios, as_json)
+    if scenarios == 1:
+        return _one(seed, faults, mechanism, only, as_json)
+    return _many(seed, faults, mechanism, scenarios, as_json)
 
 
-def _one(seed: int, faults: str, only: str | None, as_json: bool) -> int:
+def _one(seed: int, faults: str, mechanism: str, only: str | None, as_json: bool) -> int:
     import msgspec
 
-    from p2p_labeldp.engines.fault_simulation import scenario, search
+    from p2p_labeldp.engines.fault_simulation import search
 
-    drawn = scenario.draw(seed, faults)
+    drawn = search.draw(seed, faults, mechanism)
     if only is not None:
         drawn = search.only(drawn, _places(only))
-    verdict = scenario.play(drawn)
+    verdict = search.play(drawn)
     failure = search.failure(drawn, verdict) if verdict.broken else None
     if as_json:
         record = {**msgspec.to_builtins(verdict), "preset": faults, "shrunk": msgspec.to_builtins(failure)}
@@ -99,29 +105,31 @@ def _told(verdict: Verdict, failure: Failure | None) -> list[str]:
     return [*lines, f"sufficient  faults {', '.join(map(str, failure.kept)) or 'none'} of these"]
 
 
-def _many(seed: int, faults: str, scenarios: int, as_json: bool) -> int:
+def _many(seed: int, faults: str, mechanism: str, scenarios: int, as_json: bool) -> int:
     import msgspec
 
     from p2p_labeldp.engines.fault_simulation import search
 
-    found = search.search(seed, faults, scenarios)
+    found = search.search(seed, faults, scenarios, mechanism=mechanism)
     if as_json:
         typer.echo(msgspec.json.encode({**msgspec.to_builtins(found), "failed": found.failed}).decode())
     else:
-        for line in _summary(found):
+        for line in _summary(found, mechanism):
             typer.echo(line)
     return BROKEN if found.failed else 0
 
 
-def _summary(found: Summary) -> list[str]:
+def _summary(found: Summary, mechanism: str) -> list[str]:
+    options = f"--faults {found.preset}" + ("" if mechanism == "resampling" else f" --mechanism {mechanism}")
+    selected = f"members     {found.mates_drawn:,} selected; test of uniform selection: p = {found.mate_p_value:.3g}"
     lines = [
         f"scenarios   {found.scenarios:,} from seed {found.first_seed}, faults {found.preset}",
         f"messages    {found.messages:,}",
-        f"members     {found.mates_drawn:,} selected; test of uniform selection: p = {found.mate_p_value:.3g}",
+        *([selected] if mechanism == "resampling" else []),
         *(f"outcome     {count:,} {outcome}" for outcome, count in found.outcomes.items()),
     ]
     for failure in found.failures:
         kept = ",".join(map(str, failure.kept))
         lines += [f"BROKEN      seed {failure.seed}: {line}" for line in failure.broken]
-        lines.append(f"replay      p2p-labeldp simulate --seed {failure.seed} --faults {found.preset} --only '{kept}'")
+        lines.append(f"replay      p2p-labeldp simulate --seed {failure.seed} {options} --only '{kept}'")
     return lines if found.failed else [*lines, "every invariant holds"]

@@ -1,32 +1,34 @@
-"""Masks that hide a member's numbers, and that the learner can remove only from the sum.
+"""Secrets that two members share, and what they make of them: masks, and a private channel through the learner.
 
 Each pair of members shares a *pair mask*, which one adds and the other subtracts, so that it is not in the sum. Each
 member also adds an *own mask*, which the learner learns only for members that are summed.
 
-A mask is a vector of uniform 32-bit numbers: the ChaCha20 key stream (RFC 8439) of a key that HKDF-SHA256 derives from
-a secret. For a pair the secret is that of X25519 (RFC 7748). Vectors add modulo 2^32.
+A pair's secret is that of X25519 (RFC 7748). Masks, keys and tags are SHAKE-256 (FIPS 202) of a secret of 32 bytes and
+an ``info`` that says what they are for. A mask is a vector of uniform 32-bit numbers. Vectors add modulo 2^32.
 """
 
 from __future__ import annotations
 
+import hashlib
+
 import numpy as np
 import numpy.typing as npt
+from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
-from cryptography.hazmat.primitives.ciphers import Cipher, algorithms
-from cryptography.hazmat.primitives.hashes import SHA256
-from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
-from p2p_labeldp.errors import ConfigurationError, MalformedMessage
+from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
 
 KEY_BYTES = 32
 NUMBER_BYTES = 4
+TAG_BYTES = 16
+_NONCE = bytes(12)  # each key encrypts one content only
 
 Vector = npt.NDArray[np.uint32]
 
 
-class MaskKey:
-    """Private key for the pair masks of one member in one round. It is used for nothing else: if the member is missing,
-    the learner gets to know it.
+class PairKey:
+    """Private key with which a member shares a secret with each other member.
 
     Args:
         secret: 32 uniformly random bytes.
@@ -39,35 +41,53 @@ class MaskKey:
 
     def __init__(self, secret: bytes) -> None:
         if len(secret) != KEY_BYTES:
-            raise ConfigurationError(f"{len(secret)} bytes given; {KEY_BYTES} are needed", field="mask key")
+            raise ConfigurationError(f"{len(secret)} bytes given; {KEY_BYTES} are needed", field="pair key")
         self._private = X25519PrivateKey.from_private_bytes(secret)
         self.public = self._private.public_key().public_bytes_raw()
 
-    def pair_mask(self, public: bytes, *, info: bytes, length: int) -> Vector:
-        """Returns the mask that this member shares with the owner of ``public``. Both get the same one.
-
-        Args:
-            public: Public key of the other member.
-            info: What the mask is for, the same for both. Another ``info`` gives another mask.
-            length: Number of elements.
+    def shared(self, public: bytes) -> bytes:
+        """Returns the secret that only this member and the owner of ``public`` know.
 
         Raises:
             MalformedMessage: ``public`` is no X25519 key, or is one of the few keys that share no secret.
         """
         try:
-            secret = self._private.exchange(X25519PublicKey.from_public_bytes(public))
+            return self._private.exchange(X25519PublicKey.from_public_bytes(public))
         except ValueError as error:
-            raise MalformedMessage(f"not a usable mask key: {public[:KEY_BYTES].hex()}") from error
-        return mask(secret, info=info, length=length)
+            raise MalformedMessage(f"not a usable key: {public[:KEY_BYTES].hex()}") from error
 
 
 def mask(secret: bytes, *, info: bytes, length: int) -> Vector:
     """Returns the mask of a secret: ``length`` uniform 32-bit numbers."""
-    key = HKDF(SHA256(), length=KEY_BYTES, salt=None, info=info).derive(secret)
-    stream = Cipher(algorithms.ChaCha20(key, bytes(16)), mode=None).encryptor()  # each key is used for one mask only
-    return np.frombuffer(stream.update(bytes(NUMBER_BYTES * length)), dtype="<u4").astype(np.uint32, copy=False)
+    return np.frombuffer(_derive(secret, info, NUMBER_BYTES * length), dtype="<u4")
 
 
 def signed(total: Vector) -> npt.NDArray[np.int64]:
     """Returns a sum modulo 2^32 as numbers from -2^31 to 2^31 - 1."""
     return total.view(np.int32).astype(np.int64)
+
+
+def tag(secret: bytes, *, info: bytes) -> bytes:
+    """Returns a message authentication code of ``info``."""
+    return _derive(secret, info, TAG_BYTES)
+
+
+def encrypt(secret: bytes, content: bytes, *, info: bytes) -> bytes:
+    """Returns a box that is ``TAG_BYTES`` longer than its content. Each ``info`` may be used for one content only."""
+    return ChaCha20Poly1305(_derive(secret, info, KEY_BYTES)).encrypt(_NONCE, content, None)
+
+
+def decrypt(secret: bytes, box: bytes, *, info: bytes) -> bytes:
+    """Returns the content of a box.
+
+    Raises:
+        AuthenticationFailed: The box was changed, or made with another secret or ``info``.
+    """
+    try:
+        return ChaCha20Poly1305(_derive(secret, info, KEY_BYTES)).decrypt(_NONCE, box, None)
+    except InvalidTag as error:
+        raise AuthenticationFailed("the box does not open") from error
+
+
+def _derive(secret: bytes, info: bytes, length: int) -> bytes:
+    return hashlib.shake_256(secret + info).digest(length)

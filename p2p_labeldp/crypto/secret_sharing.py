@@ -1,27 +1,28 @@
 """Shamir's secret sharing: any ``threshold`` shares give the secret, and fewer reveal nothing about it.
 
-A secret is the value at 0 of a random polynomial modulo the prime 2^256 + 297. The share of a holder is the value at
-its position: 1, 2, ... . Secrets and coefficients have 32 bytes, shares 33, because a few of them are 2^256 or more.
+A secret of 32 bytes is written as 17 digits to the base 65521, the largest prime below 2^16. Each digit is the value at
+0 of its own random polynomial modulo this prime. A holder's share has the 17 values at its position: 1, 2, ... .
+Secrecy is perfect in a field of any size, and in a small one all shares are one product of integer matrices.
 """
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from functools import lru_cache
-from operator import mul
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage
 
-PRIME = 2**256 + 297
+PRIME = 65521
 SECRET_BYTES = 32
-SHARE_BYTES = 33
-LIMB_BITS, LIMBS = 22, 12  # 264 bits
-MAX_THRESHOLD = 512  # 2^22 * 2^22 * 512 = 2^53
-KEPT_WEIGHTS = 64  # sets of holders whose weights a process keeps; a learner joins all secrets with a few sets
+DIGITS = 17
+SHARE_BYTES = 2 * DIGITS
+KEPT_WEIGHTS = 16  # sets of holders whose weights a process keeps; a learner joins all secrets of a group with one set
+
+Numbers = npt.NDArray[np.int64]
 
 
 def split(secret: bytes, *, holders: int, threshold: int, randomness: bytes) -> list[bytes]:
@@ -29,79 +30,64 @@ def split(secret: bytes, *, holders: int, threshold: int, randomness: bytes) -> 
 
     Args:
         secret: 32 bytes.
-        holders: Number of shares.
+        holders: Number of shares, below the prime.
         threshold: Number of shares that give the secret.
         randomness: 32 secret bytes, used for nothing else. The same ones give the same shares.
 
     Raises:
-        ConfigurationError: The secret has another length, or the threshold is below 1 or above ``holders`` or 512.
+        ConfigurationError: The secret has another length, or the threshold is below 1 or above ``holders``.
     """
     if len(secret) != SECRET_BYTES:
         raise ConfigurationError(f"{len(secret)} bytes given; {SECRET_BYTES} are needed", field="secret")
-    if not 1 <= threshold <= min(holders, MAX_THRESHOLD):
+    if not 1 <= threshold <= holders < PRIME:
         raise ConfigurationError(
-            f"{threshold} given; 1 to {min(holders, MAX_THRESHOLD)} are possible", field="threshold"
+            f"{threshold} of {holders} given; 1 to all of fewer than {PRIME} are possible", field="threshold"
         )
-    # 64 bytes for each coefficient, so that the remainders are uniform up to 2^-255.
-    stream = hashlib.shake_256(b"p2p-labeldp shares" + randomness).digest(64 * (threshold - 1))
-    drawn = [int.from_bytes(stream[i : i + 64], "big") % PRIME for i in range(0, len(stream), 64)]
-    return evaluate([int.from_bytes(secret, "big"), *drawn], holders=holders)
+    number = int.from_bytes(secret, "big")
+    digits = [number // PRIME**place % PRIME for place in range(DIGITS)]
+    drawn = _uniform(randomness, (threshold - 1) * DIGITS).reshape(-1, DIGITS)
+    values = evaluate(np.vstack([np.array(digits), drawn]), holders=holders).astype("<u2").tobytes()
+    return [values[at : at + SHARE_BYTES] for at in range(0, len(values), SHARE_BYTES)]
 
 
-def evaluate(coefficients: list[int], *, holders: int) -> list[bytes]:
-    """Returns the values of a polynomial at 1 to ``holders``. The first coefficient is the secret.
-
-    Numbers are split into limbs of 22 bits. Then one product of matrices does most of the work, and all its sums are
-    below 2^53, which floating-point numbers represent exactly. For 512 holders this is 10 times as fast as Python's
-    integers.
-    """
-    count = len(coefficients)
-    assert count <= MAX_THRESHOLD
-    products = _powers(holders, count) @ _limbs(coefficients)  # limb i of a power times limb j of a coefficient
-    sums = products.reshape(holders, LIMBS, LIMBS).astype(np.int64)
-    digits = np.zeros((holders, 2 * LIMBS), dtype=np.int64)
-    for i in range(LIMBS):
-        digits[:, i : i + LIMBS] += sums[:, i]
-    values = (sum(digit << LIMB_BITS * place for place, digit in enumerate(row)) for row in digits.tolist())
-    return [(value % PRIME).to_bytes(SHARE_BYTES, "big") for value in values]
+def evaluate(coefficients: Numbers, *, holders: int) -> Numbers:
+    """Returns the values of polynomials at 1 to ``holders``. Each polynomial is a column, its constant term first."""
+    values: Numbers = _powers(holders, len(coefficients)) @ coefficients % PRIME
+    return values
 
 
 def join(shares: Mapping[int, bytes]) -> bytes:
-    """Returns the secret from exactly as many shares as its threshold, by position.
+    """Returns the secret from at least as many shares as its threshold, by position.
 
     Raises:
         MalformedMessage: The shares are not of one secret of 32 bytes.
     """
-    positions = tuple(sorted(shares))
-    values = [int.from_bytes(shares[position], "big") for position in positions]
-    secret = sum(map(mul, values, _weights(positions))) % PRIME
+    values = np.frombuffer(b"".join(shares.values()), dtype="<u2").reshape(len(shares), DIGITS)
+    digits = (_weights(tuple(shares)) @ values % PRIME).tolist()
+    secret: int = sum(digit * PRIME**place for place, digit in enumerate(digits))
     if secret >> 8 * SECRET_BYTES:
         raise MalformedMessage("the shares do not belong to one secret")
     return secret.to_bytes(SECRET_BYTES, "big")
 
 
-def _limbs(numbers: list[int]) -> npt.NDArray[np.float64]:
-    """Returns the limbs of numbers, shape (numbers, LIMBS), the lowest first."""
-    return np.array([[n >> LIMB_BITS * i & (1 << LIMB_BITS) - 1 for i in range(LIMBS)] for n in numbers], dtype=float)
+def _uniform(randomness: bytes, count: int) -> Numbers:
+    """Returns uniform numbers below the prime. One word in 4,369 is too large and left out, so there are enough."""
+    stream = hashlib.shake_256(b"p2p-labeldp shares" + randomness).digest(4 * count + 64)
+    words = np.frombuffer(stream, dtype="<u2")
+    return words[words < PRIME][:count].astype(np.int64)
 
 
 @lru_cache(maxsize=4)
-def _powers(holders: int, count: int) -> npt.NDArray[np.float64]:
-    """Returns the limbs of x^0, x^1, ... modulo the prime for each position x, shape (holders * LIMBS, count).
-
-    All members of a group use the same ones.
-    """
-    rows = []
-    for x in range(1, holders + 1):
-        row = [1]
-        for _ in range(count - 1):
-            row.append(row[-1] * x % PRIME)
-        rows.append(_limbs(row).T)
-    return np.concatenate(rows)
+def _powers(holders: int, count: int) -> Numbers:
+    """Returns x^0, x^1, ... for each position x, shape (holders, count)."""
+    positions, powers = np.arange(1, holders + 1), np.ones((holders, count), dtype=np.int64)
+    for exponent in range(1, count):
+        powers[:, exponent] = powers[:, exponent - 1] * positions % PRIME
+    return powers
 
 
 @lru_cache(maxsize=KEPT_WEIGHTS)
-def _weights(positions: Collection[int]) -> list[int]:
+def _weights(positions: tuple[int, ...]) -> Numbers:
     """Returns the factor of each share (Lagrange interpolation at 0)."""
     weights = []
     for x in positions:
@@ -110,4 +96,4 @@ def _weights(positions: Collection[int]) -> list[int]:
             if other != x:
                 above, below = above * other % PRIME, below * (other - x) % PRIME
         weights.append(above * pow(below, -1, PRIME) % PRIME)
-    return weights
+    return np.array(weights, dtype=np.int64)

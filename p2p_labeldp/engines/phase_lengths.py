@@ -24,6 +24,7 @@ CLUSTERS_A_PERIOD = 5  # further clusters per additional period; without it, 500
 COMMITS_A_SECOND = 40  # peers that check their roster (15 ms of CPU time) and request a label (about as much)
 CLOSINGS_A_SECOND = 25  # peers that finish about six exchanges (15 ms of CPU time); half of the time stays free
 REPORTS_A_SECOND = 150
+PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3 ms of CPU time); half stays free
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,8 +85,9 @@ def phases(
     )
 
 
-def configured(config: Config, *, peers: int, engine: str, clusters: int) -> Pace:
-    """Returns the configured lengths, and the defaults of ``phases`` for the others."""
+def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs: int = 0) -> Pace:
+    """Returns the configured lengths, and the defaults of ``phases`` for the others, with time for pair masks."""
+    more = pairs / PAIRS_A_SECOND if engine == "processes" else 0.0
     given = config.exchange.deadlines
     chosen = phases(
         peers=peers,
@@ -95,8 +97,8 @@ def configured(config: Config, *, peers: int, engine: str, clusters: int) -> Pac
     )
     return Pace(
         gossip_period=chosen.gossip_period,
-        join=chosen.join if given.join is None else given.join,
-        exchange=chosen.exchange if given.exchange is None else given.exchange,
-        closing=chosen.closing if given.closing is None else given.closing,
-        report=chosen.report if given.report is None else given.report,
+        join=chosen.join + more if given.join is None else given.join,
+        exchange=chosen.exchange + more if given.exchange is None else given.exchange,
+        closing=chosen.closing + more if given.closing is None else given.closing,
+        report=chosen.report + more / 2 if given.report is None else given.report,
     )

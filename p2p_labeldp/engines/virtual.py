@@ -36,6 +36,7 @@ from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, AnyMessage, GetManifest, ManifestReply, Message
 from p2p_labeldp.protocol.stored_events import encode, exported
+from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import Stream
 
 DEFAULT_LATENCY = (0.001, 0.02)  # seconds one way, uniform
@@ -326,7 +327,7 @@ def play(study: Study, *, latency: tuple[float, float] = DEFAULT_LATENCY) -> Pla
     rng = random.Random(randomness.study_word(study.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
     network = VirtualNetwork(rng=rng, latency=latency)
     parties = cast(study)
-    collector = Collector(
+    collector = collector_for(parties.opened)(
         envelope=parties.envelope,
         opened=parties.opened,
         keys=parties.learner_keys,

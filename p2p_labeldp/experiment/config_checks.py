@@ -23,9 +23,9 @@ def check_engine(engine: str) -> str:
 
 def supported(config: Config, engine: str) -> None:
     kind = config.mechanism.kind
-    if kind != central.RESAMPLING and engine != "population":
+    if kind not in central.RUN_BY_PEERS and engine != "population":
         raise ConfigurationError(
-            f"{kind!r} given; 'resampling' is what peers do, the other kinds are played by the population engine only",
+            f"{kind!r} given; peers run 'resampling' and 'masked_counts'; for other kinds add --engine population",
             field="mechanism.kind",
         )
     if kind != central.RESAMPLING and config.exchange.kind == PERMUTE:

@@ -25,10 +25,12 @@ from p2p_labeldp.data.user_tables import Choices, OwnTable, TableReading
 from p2p_labeldp.engines import phase_lengths as pace
 from p2p_labeldp.engines.interface import Study
 from p2p_labeldp.engines.phase_lengths import Pace
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks as possible
 from p2p_labeldp.mechanisms.interface import LabelMechanism
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.network.round_parameters import Terms
+from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.results import central_mechanisms as central
@@ -53,7 +55,7 @@ class Prepared:
         study: What the engines are given.
         pace: The lengths of the round's phases.
         seconds: What it took to prepare.
-        mechanism: What is played in one place; None where labels are resampled.
+        mechanism: The mechanism; None where labels are resampled.
         public_seed: Of what is done with features alone, and of learning.
         notes: How own data was read, and what to beware of.
         reading: How the columns of a user's table were read; None for other data.
@@ -75,7 +77,11 @@ class Prepared:
     @property
     def deployed_terms(self) -> Terms:
         """The terms of the same round between peers of different owners, whose number is unknown."""
-        return msgspec.structs.replace(self.study.terms, study=False, quorum=self.config.exchange.quorum or 0)
+        quorum, masking = self.config.exchange.quorum or 0, self.study.terms.masking
+        if masking is not None:  # the rows of the public data say nothing about the number of peers
+            assert isinstance(self.mechanism, MaskedCounts)
+            masking = msgspec.structs.replace(masking, one_group=self.mechanism.is_one_group(quorum))
+        return msgspec.structs.replace(self.study.terms, study=False, quorum=quorum, masking=masking)
 
 
 def prepare(
@@ -132,7 +138,8 @@ def prepare(
             f" {MAX_CLUSTER_SIZE}: more clusters, or the population engine",
             field="clusters.count",
         )
-    chosen = pace.configured(config, peers=peers, engine=engine, clusters=fitted.count)
+    masking, pairs = _masking(mechanism, sizes, engine) if isinstance(mechanism, MaskedCounts) else (None, 0)
+    chosen = pace.configured(config, peers=peers, engine=engine, clusters=fitted.count, pairs=pairs)
     key = config.policy.enrolment_key
     study = Study(
         terms=Terms(
@@ -147,6 +154,7 @@ def prepare(
             study=True,
             enrolment_key=None if key is None else bytes.fromhex(key),
             quorum=peers if config.exchange.quorum is None else config.exchange.quorum,
+            masking=masking,
         ),
         features=split.train_features,
         labels=split.train_labels,
@@ -177,6 +185,17 @@ def prepare(
         notes=() if own is None else own.notes,
         reading=None if own is None else own.reading,
     )
+
+
+def _masking(mechanism: MaskedCounts, sizes: npt.NDArray[np.int64], engine: str) -> tuple[Masking, int]:
+    """Returns the manifest's parameters of masked counts, and the number of pair masks of all peers."""
+    with renaming_field({key: f"mechanism.{key}" for key in ("one_group", "tolerated_loss", "colluding_share")}):
+        groups = mechanism.groups(sizes.tolist())
+        if engine != "population":
+            for group in groups.values():
+                group.for_peers()
+    masking = Masking(colluding_share=mechanism.colluding_share, one_group=mechanism.is_one_group(int(sizes.sum())))
+    return masking, sum(int(sizes[cluster]) * group.size for cluster, group in groups.items())
 
 
 @lru_cache(maxsize=4)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from importlib import import_module
 from typing import Any, Protocol
@@ -21,9 +21,10 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import population, virtual
 from p2p_labeldp.engines.interface import Played as EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
-from p2p_labeldp.events import Committed, Ended, Fact, Outcome, Reason
+from p2p_labeldp.events import Committed, Counted, Ended, Fact, Outcome, Reason
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.interface import LabelMechanism
+from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.network.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.results import central_mechanisms as central
@@ -70,6 +71,7 @@ class Played:
     evidence: Evidence | None = None
     keys: Keys | None = None
     """The learner's, where it has any that nobody else has."""
+    counted: Sequence[Counted] = ()
 
 
 def play(prepared: Prepared, progress: Progress) -> Played:
@@ -90,6 +92,7 @@ def _peers(prepared: Prepared, progress: Progress) -> Played:
         bytes=played.bytes,
         evidence=played.collected.evidence,
         keys=Keys(played.collected.identity) if played.collected.identity else None,
+        counted=played.collected.counted,
     )
 
 
@@ -102,7 +105,7 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
     accounting = threading.Thread(target=_account_for_plans, args=(prepared,), daemon=True)
 
     def happened(fact: Fact) -> None:
-        if isinstance(fact, Committed) and accounting.ident is None:
+        if isinstance(fact, Committed) and accounting.ident is None and prepared.mechanism is None:
             accounting.start()
         progress.happened(fact)
 
@@ -134,10 +137,19 @@ def basis_of(prepared: Prepared, played: Played) -> Basis:
 
 
 def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
+    """Returns the learner's reports as arrays. With masked counts, a report's target is its cluster's distribution."""
     reports, width = collected.reports, prepared.study.features.shape[1]
+    clusters, counts, targets = np.array([report.cluster for report in reports], dtype=np.int64), None, None
+    if collected.counted:
+        counts = np.zeros((len(prepared.sizes), len(prepared.split.label_space)), dtype=np.int64)
+        for one in collected.counted:
+            counts[one.cluster] = one.counts
+        targets = nearest_distributions(counts, np.bincount(clusters, minlength=len(counts)))[clusters]
     return Noisy(
         peers=[report.peer for report in reports],
-        clusters=np.array([report.cluster for report in reports], dtype=np.int64),
+        clusters=clusters,
+        counts=counts,
+        targets=targets,
         features=np.array([report.features for report in reports], dtype=np.float64).reshape(len(reports), width),
         labels=np.array([report.label for report in reports], dtype=np.int64),
         names=prepared.split.feature_names,
@@ -208,6 +220,7 @@ def _central(prepared: Prepared, mechanism: LabelMechanism) -> Played:
             names=prepared.split.feature_names,
             counts=played.counts,
         ),
+        counted=played.counted(),
         seconds={"round": time.monotonic() - began},
     )
 

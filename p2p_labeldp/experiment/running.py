@@ -19,9 +19,8 @@ from p2p_labeldp.events import Exchanged, Fact, Opened
 from p2p_labeldp.experiment import preparation as preparing
 from p2p_labeldp.experiment import run_round as playing
 from p2p_labeldp.experiment import training as learning
+from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import Progress, Release, Silence
-from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results import saved_model, statement
 from p2p_labeldp.results.result import Accuracy, Noisy, Result
 from p2p_labeldp.results.run_directory import RunDirectory
@@ -112,18 +111,12 @@ def run(
     model = learning.fit(prepared, played.noisy)
     accuracy = learning.accuracy_of(prepared, model)
     accounting = time.monotonic()
-    if prepared.mechanism is None:
-        clusters = promise.of_clusters(played.rosters, config, len(prepared.split.label_space))
-        views = promise.of_views(played.rosters, clusters, config, len(prepared.split.label_space))
-    else:
-        clusters = central.of_clusters(prepared.mechanism, prepared.sizes.tolist())
-        views = central.of_views(prepared.mechanism, prepared.sizes.tolist())
+    guarantees = guarantees_of(prepared, played.rosters, played.counted)
     ended = time.monotonic()
     result = Result(
         peers=len(prepared.study),
         outcomes=played.outcomes,
-        clusters=clusters,
-        views=views,
+        **guarantees,
         accuracy=accuracy,
         seconds={
             "prepare": prepared.seconds,
@@ -141,7 +134,7 @@ def run(
         reports=played.noisy.reports() if config.output.reports else None,
         notes=list(prepared.notes),
         verdict=learning.judged(
-            prepared, model, played.noisy, {one.id: one.flip_probability or 0.0 for one in clusters}
+            prepared, model, played.noisy, {one.id: one.flip_probability or 0.0 for one in guarantees["clusters"]}
         ),
     )
     return Run(

@@ -9,7 +9,7 @@ classes only the second class is counted; the first is the rest of the public si
 are one, and each member adds a share to the counts of all clusters. Malicious peers choose their cluster by stating
 features, so together they could be nearly all others of a small cluster. In one group they remain a small share.
 
-Here the sums are computed in one place, as the masks do not change them.
+``release`` computes the sums in one place, as the masks do not change them. ``protocol.summing`` has the protocol.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
 from p2p_labeldp.mechanisms.log_odds import just_below
-from p2p_labeldp.mechanisms.noise_shares import polya
+from p2p_labeldp.mechanisms.noise_shares import MAX_SCALE, polya
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 from p2p_labeldp.mechanisms.uniform_rr import check_level
 from p2p_labeldp.randomness import ShareWords
@@ -36,8 +36,10 @@ from p2p_labeldp.ranges import check_number
 
 LOSS = COLLUDING = 0.05
 """Default shares of a group that may be missing, and that may be malicious."""
-ONE_GROUP_PEERS = 512
-"""Up to so many peers form one group by default. In a larger one, masks between all pairs would cost too much."""
+MAX_GROUP = 512
+"""Largest group of real peers: masks between all pairs would cost too much in a larger one."""
+FALSE_ALARM = 1e-9
+"""Probability that counts of honest members are taken for false ones."""
 WORDS_AT_ONCE = 1 << 22
 
 
@@ -88,6 +90,26 @@ class Group:
         """Confirmations of one list of members. Two lists cannot both have so many."""
         return (self.size + self.colluders) // 2 + 1
 
+    def for_peers(self) -> Group:
+        """Returns this group if real peers can add up its values.
+
+        Raises:
+            ConfigurationError: It is too large, or the members that are certain to be summed are no quorum.
+        """
+        if self.size > MAX_GROUP:
+            raise ConfigurationError(
+                f"a group has {self.size} members, and at most {MAX_GROUP} peers can mask for each other; use one group"
+                " for each cluster with enough clusters, or the population engine",
+                field="one_group",
+            )
+        if self.quorum > self.minimum:
+            raise ConfigurationError(
+                f"{self.tolerated_loss:g} given: {self.minimum} of {self.size} members would be enough for a sum, but"
+                f" {self.quorum} must confirm it; tolerate less loss or fewer malicious members",
+                field="tolerated_loss",
+            )
+        return self
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MaskedCounts:
@@ -109,7 +131,9 @@ class MaskedCounts:
 
     def __post_init__(self) -> None:
         check_classes(self.num_classes)
-        discrete_laplace.check_scale(self.noise_scale)
+        if discrete_laplace.check_scale(self.noise_scale) > MAX_SCALE:
+            least = self.changed_counts / MAX_SCALE
+            raise ConfigurationError(f"{self.epsilon:.3g} given; more than {least:g} is possible", field="epsilon")
         Group(1 << 20, self.tolerated_loss, self.colluding_share)
 
     @classmethod
@@ -138,6 +162,11 @@ class MaskedCounts:
         return 1 if self.num_classes == 2 else 2
 
     @property
+    def numbers(self) -> int:
+        """Counts of one cluster in a member's vector: those of the last classes."""
+        return 1 if self.num_classes == 2 else self.num_classes
+
+    @property
     def epsilon(self) -> float:
         """Epsilon at delta = 0 against the learner with the malicious members that the noise allows for."""
         return self.changed_counts / float(self.noise_scale)
@@ -149,7 +178,11 @@ class MaskedCounts:
 
     def is_one_group(self, peers: int) -> bool:
         """Whether so many peers form one group over all clusters."""
-        return peers <= ONE_GROUP_PEERS if self.one_group is None else self.one_group
+        return peers <= MAX_GROUP if self.one_group is None else self.one_group
+
+    def group(self, size: int) -> Group:
+        """Returns the group of so many members."""
+        return Group(size, self.tolerated_loss, self.colluding_share)
 
     def groups(self, sizes: Sequence[int]) -> dict[int, Group]:
         """Returns the group of each cluster that has members.
@@ -158,11 +191,7 @@ class MaskedCounts:
             ConfigurationError: A cluster is too small to be a group.
         """
         together = self.is_one_group(peers := sum(sizes))
-        known = {
-            size: Group(size, self.tolerated_loss, self.colluding_share)
-            for size in ({peers} if together else set(sizes))
-            if size
-        }
+        known = {size: self.group(size) for size in ({peers} if together else set(sizes)) if size}
         return {cluster: known[peers if together else size] for cluster, size in enumerate(sizes) if size}
 
     def release(
@@ -180,28 +209,56 @@ class MaskedCounts:
             labels: See ``LabelMechanism``.
             clusters: See ``LabelMechanism``.
             count: See ``LabelMechanism``.
-            rng: Draws the labels, and seeds the noise if there are no ``words``.
+            rng: Seeds the noise if there are no ``words``, unless it is the operating system's generator.
             words: Randomness of the noise, the same on all engines.
         """
         every = list(members_of(labels, clusters, num_classes=self.num_classes, count=count))
         sizes = np.array([len(members) for members in every], dtype=np.int64)
         counts = np.zeros((count, self.num_classes), dtype=np.int64)
         np.add.at(counts, (clusters, labels), 1)
-        noise = self._noise(clusters, sizes.tolist(), words or ShareWords(None))
-        if self.num_classes == 2:
-            counts[:, 1] += noise[:, 0]
-            counts[:, 0] = sizes - counts[:, 1]
-        else:
-            counts += noise
-        distributions = nearest_distributions(counts, sizes)
+        words = words or ShareWords(None if isinstance(rng, random.SystemRandom) else rng.getrandbits(64))
+        counts = self.counts(counts[:, -self.numbers :] + self._noise(clusters, sizes.tolist(), words), sizes)
         drawn = np.empty(len(labels), dtype=np.int64)
-        for members, shares in zip(every, distributions, strict=True):
-            drawn[members] = rng.choices(range(self.num_classes), weights=shares.tolist(), k=len(members))
-        return Released(labels=drawn, distributions=distributions, correction=0.0, counts=counts)
+        for cluster, members in enumerate(every):
+            drawn[members] = drawn_labels(counts[cluster].tolist(), size=len(members), cluster=cluster)
+        return Released(labels=drawn, distributions=nearest_distributions(counts, sizes), correction=0.0, counts=counts)
+
+    def vector(self, label: int, *, row: int, length: int, group: Group, words: ShareWords) -> npt.NDArray[np.int64]:
+        """Returns what one member adds: its share of the noise of every count, plus 1 for its label.
+
+        Args:
+            label: Its label.
+            row: Index of its cluster among those of its group.
+            length: Number of the group's counts.
+            group: Its group.
+            words: Its randomness, as that of peer 0.
+        """
+        values = self._shares(group.honest, words.of(0, 1, 2 * length), np.zeros(1, dtype=np.intp), words)
+        values = values.reshape(-1, self.numbers)
+        values[row] += np.arange(self.num_classes)[-self.numbers :] == label
+        return values.ravel()
+
+    def counts(self, total: npt.NDArray[np.int64], sizes: npt.NDArray[np.int64]) -> npt.NDArray[np.int64]:
+        """Returns the noisy counts of all classes, shape (C, K), from the sum of vectors and the clusters' sizes."""
+        rows = total.reshape(len(sizes), self.numbers)
+        return np.column_stack([sizes - rows[:, 0], rows]) if self.num_classes == 2 else rows
+
+    def is_plausible(self, counts: npt.NDArray[np.int64], sizes: npt.NDArray[np.int64], group: Group) -> bool:
+        """Whether labels and noise can explain these counts. If not, a member has added something else.
+
+        A Polya variable of shape rho exceeds b with probability at most 2^rho e^(-b / 2 scale), by Chernoff's bound.
+        """
+
+        def reach(numbers: int) -> float:
+            shape = numbers * group.size / group.honest
+            return 2 * float(self.noise_scale) * (shape * math.log(2) + math.log(4 * counts.size / FALSE_ALARM))
+
+        within = (counts >= -reach(1)) & (counts <= sizes[:, None] + reach(1))
+        return bool(within.all() and (abs(counts.sum(axis=1) - sizes) <= reach(self.numbers)).all())
 
     def _noise(self, clusters: Labels, sizes: list[int], words: ShareWords) -> npt.NDArray[np.int64]:
         """Returns the sum of all members' shares for each count, shape (C, K), or (C, 1) with two classes."""
-        noise = np.zeros((len(sizes), 1 if self.num_classes == 2 else self.num_classes), dtype=np.int64)
+        noise = np.zeros((len(sizes), self.numbers), dtype=np.int64)
         together = self.is_one_group(len(clusters))
         width = 2 * (noise.size if together else noise.shape[1])
         honest = np.zeros(len(sizes), dtype=np.int64)
@@ -242,6 +299,15 @@ class MaskedCounts:
             "tolerated_loss": self.tolerated_loss,
             "colluding_share": self.colluding_share,
         }
+
+
+def drawn_labels(counts: Sequence[int], *, size: int, cluster: int) -> list[int]:
+    """Draws a label for each member of a cluster from its noisy counts.
+
+    This uses only released numbers, so the generator is public. Anyone can draw the same labels again.
+    """
+    [shares] = nearest_distributions(np.array([counts]), np.array([size])).tolist()
+    return random.Random(cluster).choices(range(len(counts)), weights=shares, k=size)  # noqa: S311  hides nothing
 
 
 def nearest_distributions(counts: npt.NDArray[np.int64], sizes: npt.NDArray[np.int64]) -> npt.NDArray[np.float64]:

@@ -32,6 +32,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.stored_events import Closed, OpenedWith
+from p2p_labeldp.protocol.summing.collector import collector_for
 
 CHECK_SECONDS = 0.2  # between checks whether all reports have arrived
 LINGER_SECONDS = 5.0  # after the last report, for peers that did not get their receipt and send the report again
@@ -168,7 +169,7 @@ def _collector(
     if log:
         _check_same(terms, opened.manifest)
     elapsed = max(time.time() - opened.manifest.opened, 0.0, *(fact.at for fact in log))
-    collector = Collector.restore(
+    collector = collector_for(opened).restore(
         log, envelope=envelope, opened=opened, keys=keys, round_keys=Keys(secret), rng=random.SystemRandom()
     )
     return collector, elapsed

@@ -16,6 +16,7 @@ from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.stored_events import Abandoned, EndedIn
+from p2p_labeldp.protocol.summing.peer import SummingPeer
 from p2p_labeldp.randomness import Randomness
 
 A_MOMENT_SECONDS = 0.1  # after the end of a round, so that rounding of clock readings does not matter
@@ -134,7 +135,8 @@ class Party:
 
     def peer(self, opened: OpenedManifest) -> Peer:
         """Creates the peer's state machine. If the state file has a log of this round, the peer resumes the round."""
-        return Peer.restore(
+        kind = Peer if opened.manifest.masking is None else SummingPeer
+        return kind.restore(
             () if self.store is None else self.store.facts(),
             opened=opened,
             example=self.example,

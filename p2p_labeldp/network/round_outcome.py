@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import msgspec
 
-from p2p_labeldp.events import Name
+from p2p_labeldp.events import Counted, Name
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.summing.collector import SumCollector
 
 
 class CollectedReport(msgspec.Struct, frozen=True, array_like=True):
@@ -50,6 +51,8 @@ class Collected(msgspec.Struct, frozen=True, kw_only=True):
     identity: bytes = b""
     """Secret from which the keys of a learner process derive. The process returns it when it exits, so that its
     launcher can sign the run's guarantee. Empty if the learner has a key file."""
+    counted: tuple[Counted, ...] = ()
+    """Noisy counts of a round of masked counts, ordered by cluster."""
 
 
 def evidence_of(collector: Collector) -> Evidence:
@@ -80,4 +83,5 @@ def collected(collector: Collector) -> Collected:
         )
         for cluster, roster in sorted(collector.rosters.items())
     ]
-    return Collected(rosters=tuple(rosters), reports=tuple(reports), complete=collector.whole)
+    counted = tuple(one for _, one in sorted(collector.counted.items())) if isinstance(collector, SumCollector) else ()
+    return Collected(rosters=tuple(rosters), reports=tuple(reports), complete=collector.whole, counted=counted)

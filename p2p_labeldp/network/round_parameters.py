@@ -7,7 +7,7 @@ import os
 import msgspec
 
 from p2p_labeldp.protocol.admission import Admission
-from p2p_labeldp.protocol.manifest import Deadlines, Manifest
+from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking
 
 
 class Terms(msgspec.Struct, frozen=True, kw_only=True):
@@ -24,6 +24,7 @@ class Terms(msgspec.Struct, frozen=True, kw_only=True):
     study: bool
     enrolment_key: bytes | None = None
     quorum: int = 0
+    masking: Masking | None = None
 
     def slowed(self, factor: float, *, joining: float = 1.0) -> Terms:
         """Returns these parameters with every phase ``factor`` times as long, for a busy computer.
@@ -64,4 +65,5 @@ class Terms(msgspec.Struct, frozen=True, kw_only=True):
             admission=Admission.OPEN if self.enrolment_key is None else Admission.ALLOWLIST,
             enrolment_key=self.enrolment_key,
             quorum=self.quorum,
+            masking=self.masking,
         )

@@ -21,6 +21,7 @@ round and roster. Otherwise it releases its label a second time.
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import os
 import sqlite3
@@ -28,6 +29,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TypeVar
 
 import msgspec
 
@@ -46,6 +48,7 @@ from p2p_labeldp.protocol.stored_events import (
     OpenedWith,
     RunClosed,
     RunOpened,
+    Summed,
 )
 
 APPLICATION_ID = 0x70326C64  # "p2ld"
@@ -73,14 +76,22 @@ CREATE TABLE contributions (
     PRIMARY KEY (run_id, round)
 ) WITHOUT ROWID;
 """,
+    """
+CREATE TABLE sums (
+    label_id TEXT NOT NULL, round_id TEXT NOT NULL, roster TEXT NOT NULL, epsilon REAL NOT NULL,
+    label_space TEXT NOT NULL, num_classes INTEGER NOT NULL, peer TEXT NOT NULL, at REAL NOT NULL,
+    PRIMARY KEY (label_id, round_id, roster)
+) WITHOUT ROWID;
+""",
 )
 SCHEMA_VERSION = len(_MIGRATIONS)
 """Script n upgrades version n - 1 to version n. An older file is upgraded in one transaction when it is opened. A newer
 file is refused."""
 
-_RELEASE = "label_id", "round_id", "roster", "flip_probability", "flipped_label", "label_space", "peer", "at"
-_CONTRIBUTION = "run_id", "round", "round_id", "data_id", "epsilon", "box", "peer", "at"
-_CHECKPOINTED = (Flipped, EndedIn, Abandoned, Closed, ContributedAs, RunClosed)
+Entry = TypeVar("Entry", bound=Fact)
+_LEDGERS: dict[type[Fact], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
+"""Table of each kind of ledger entry. Its columns are the fields of the event."""
+_CHECKPOINTED = (Flipped, Summed, EndedIn, Abandoned, Closed, ContributedAs, RunClosed)
 """Events after which the write-ahead log is moved into the state file. Users who move the file could leave the log
 behind, and the log still contains erased data."""
 
@@ -92,14 +103,18 @@ class Store:
         path: The file, which is created if it is missing.
         peer_id: Id of its peer or learner, hex.
         another_roster: As for ``Ledger``.
+        label_budget: The ``budget`` of ``Ledger``.
 
     Raises:
         ConfigurationError: The file is in use, belongs to another party or program, or has a newer version.
     """
 
-    def __init__(self, path: Path, *, peer_id: str, another_roster: bool = False) -> None:
+    def __init__(
+        self, path: Path, *, peer_id: str, another_roster: bool = False, label_budget: float | None = None
+    ) -> None:
         self.path = path
         self._another_roster = another_roster
+        self._label_budget = label_budget
         fresh = not path.exists()
         try:
             if fresh:  # SQLite would use the umask for its mode, also for the mode of the write-ahead log
@@ -162,14 +177,22 @@ class Store:
 
     def ledger(self) -> Ledger:
         """All releases of labels so far."""
-        rows = self._db.execute(f"SELECT {', '.join(_RELEASE)} FROM releases ORDER BY at").fetchall()  # noqa: S608  a constant
-        releases = [Flipped(**dict(zip(_RELEASE, row, strict=True))) for row in rows]
-        return Ledger(releases, another_roster=self._another_roster)
+        releases: list[Flipped | Summed] = [*self._entries(Flipped), *self._entries(Summed)]
+        return Ledger(releases, another_roster=self._another_roster, budget=self._label_budget)
 
     def contributions(self) -> list[ContributedAs]:
         """All contributions to private updates so far: the entries of an ``UpdateLedger``."""
-        rows = self._db.execute(f"SELECT {', '.join(_CONTRIBUTION)} FROM contributions ORDER BY at").fetchall()  # noqa: S608  a constant
-        return [ContributedAs(**dict(zip(_CONTRIBUTION, row, strict=True))) for row in rows]
+        return self._entries(ContributedAs)
+
+    def _entries(self, kind: type[Entry]) -> list[Entry]:
+        names = kind.__struct_fields__
+        rows = self._db.execute(f"SELECT {', '.join(names)} FROM {_LEDGERS[kind]} ORDER BY at").fetchall()  # noqa: S608  constants
+        return [kind(**dict(zip(names, row, strict=True))) for row in rows]
+
+    def _insert(self, entry: Fact) -> None:
+        row = msgspec.structs.asdict(entry) | {"peer": str(entry.peer)}
+        names, marks = ", ".join(row), ", ".join("?" * len(row))
+        self._db.execute(f"INSERT INTO {_LEDGERS[type(entry)]} ({names}) VALUES ({marks})", list(row.values()))  # noqa: S608  constants
 
     def facts(self) -> list[Fact]:
         """The events of the log, the oldest first.
@@ -193,7 +216,7 @@ class Store:
             return
         try:
             with self._transaction():
-                if isinstance(fact, Flipped):
+                if isinstance(fact, Flipped | Summed):
                     self._release(fact)
                 elif isinstance(fact, ContributedAs):
                     self._contribute(fact)
@@ -204,19 +227,15 @@ class Store:
         except sqlite3.Error as exc:  # for example a full disk; a label that can't be recorded is not released
             raise OSError(f"{str(self.path)!r} can't be written: {exc}") from exc
 
-    def _release(self, fact: Flipped) -> None:
+    def _release(self, fact: Flipped | Summed) -> None:
         if self.ledger().enter(fact):
-            row = [str(fact.peer) if name == "peer" else getattr(fact, name) for name in _RELEASE]
-            marks = ", ".join("?" * len(row))
-            self._db.execute(f"INSERT INTO releases ({', '.join(_RELEASE)}) VALUES ({marks})", row)  # noqa: S608  constants
+            self._insert(fact)
 
     def _contribute(self, fact: ContributedAs) -> None:
         """Records a contribution. Only the last sealed one of a run is kept, because only it can be sent again."""
         if UpdateLedger(self.contributions()).enter(fact):
             self._db.execute("UPDATE contributions SET box = x'' WHERE run_id = ?", (fact.run_id,))
-            row = [str(fact.peer) if name == "peer" else getattr(fact, name) for name in _CONTRIBUTION]
-            marks = ", ".join("?" * len(row))
-            self._db.execute(f"INSERT INTO contributions ({', '.join(_CONTRIBUTION)}) VALUES ({marks})", row)  # noqa: S608  constants
+            self._insert(fact)
 
     def _append(self, fact: Fact) -> None:
         match fact:
@@ -233,7 +252,7 @@ class Store:
                     return  # the peer never joined this round, so it has released nothing and can try again
                 self._erase("WHERE kind != 'JoinedAs'")
             case Closed():
-                self._erase("WHERE kind IN ('OpenedWith', 'Heard')")
+                self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Replied', 'StepEnded')")
             case _:
                 pass
         self._db.execute("INSERT INTO log (kind, fact) VALUES (?, ?)", (type(fact).__name__, kept.encode(fact)))
@@ -270,12 +289,14 @@ class KeptReceipt:
         round_id: Id of the round, hex.
         receipt: The receipt as the learner signed it.
         flips: Flip probabilities with which the label was released in that round, by roster (hex).
+        sums: Epsilons with which it was in a masked sum in that round, by roster (hex).
     """
 
     peer_id: str
     round_id: str
     receipt: bytes
     flips: dict[str, float]
+    sums: dict[str, float] = dataclasses.field(default_factory=dict)
 
 
 def read_receipt(path: Path) -> KeptReceipt:
@@ -299,12 +320,15 @@ def read_receipt(path: Path) -> KeptReceipt:
             raise ConfigurationError(f"{str(path)!r} contains no receipt: {why}", field=field)
         round_id = ended.round_id.hex()
         flips = db.execute("SELECT roster, flip_probability FROM releases WHERE round_id = ?", (round_id,)).fetchall()
+        sums = []
+        if not flips:  # files of version 0.1 have no table of sums
+            sums = db.execute("SELECT roster, epsilon FROM sums WHERE round_id = ?", (round_id,)).fetchall()
     except (sqlite3.Error, msgspec.DecodeError, ValueError) as exc:  # a path with a null character is a ValueError
         raise ConfigurationError(f"{str(path)!r} is not a state file: {exc}", field=field) from exc
     finally:
         if db is not None:
             db.close()
-    return KeptReceipt(peer_id=peer_id, round_id=round_id, receipt=ended.receipt, flips=dict(flips))
+    return KeptReceipt(peer_id=peer_id, round_id=round_id, receipt=ended.receipt, flips=dict(flips), sums=dict(sums))
 
 
 def open_beside(
@@ -315,6 +339,7 @@ def open_beside(
     used: Path | None = None,
     new_state: bool = False,
     another_roster: bool = False,
+    label_budget: float | None = None,
 ) -> Store:
     """Opens the state file that belongs to a key file. The key's first use creates it.
 
@@ -325,6 +350,7 @@ def open_beside(
         used: File that records which state file belongs to the key. Default: ``KEY.used``.
         new_state: Accept another or a new state file, because the key's own is lost.
         another_roster: As for ``Ledger``.
+        label_budget: The ``budget`` of ``Ledger``.
 
     Raises:
         ConfigurationError: The key was used with another state file.
@@ -335,7 +361,7 @@ def open_beside(
     remedy = "if it is lost, --new-state creates a new one, and the label can then be released a second time"
     if known is not None and not path.exists() and not new_state:
         raise ConfigurationError(f"{str(path)!r} is missing, but the key was used before; {remedy}", field="--state")
-    store = Store(path, peer_id=peer_id, another_roster=another_roster)
+    store = Store(path, peer_id=peer_id, another_roster=another_roster, label_budget=label_budget)
     try:
         if known != store.state_id:
             if known is not None and not new_state:

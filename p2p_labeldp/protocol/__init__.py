@@ -2,6 +2,7 @@
 
 peer/      state machine of a peer, one module for each phase, with its ledger and its limits
 learner/   state machine of the learner
+summing/   masked sums: another protocol for the members of a roster
 gossip/    how peers find each other and exchange signed records
 
 messages.py, wire.py       messages and their encoding

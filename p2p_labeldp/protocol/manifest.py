@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Annotated, Any
 
@@ -49,13 +49,20 @@ class Deadlines(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
             )
 
 
+class Masking(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """Parameters of a round of masked counts; ``mechanisms.masked_counts`` explains them."""
+
+    colluding_share: Annotated[float, Meta(ge=0, lt=1)]
+    one_group: bool
+
+
 class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Signed content of a manifest.
 
     ``clustering`` has the public scaling of features, the centroids and their clusters. ``opened`` (Unix seconds) and
     ``nonce`` distinguish rounds with the same settings. With an allowlist, ``enrolment_key`` is the id of the key with
     which the operator enrols peers. With ``quorum`` peers, over all clusters, the phases can end before their
-    deadlines; with 0 they never do.
+    deadlines; with 0 they never do. With ``masking``, peers add up masked counts instead of exchanging labels.
     """
 
     classes: Annotated[tuple[str, ...], Meta(min_length=2, max_length=MAX_CLASSES)]
@@ -73,6 +80,7 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     admission: Admission = Admission.OPEN
     enrolment_key: Hash | None = None
     quorum: Annotated[int, Meta(ge=0)] = 0
+    masking: Masking | None = None
 
     def __post_init__(self) -> None:
         if (self.target_epsilon is None) == (self.flip_probability is None):
@@ -81,6 +89,8 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             raise ConfigurationError(f"{self.target_epsilon} given; more than 0 is needed", field="target_epsilon")
         if self.flip_probability is not None:
             check_flip_probability(self.flip_probability, len(self.classes))
+        if self.masking is not None and self.target_epsilon is None:
+            raise ConfigurationError("masked counts have no flip probability; give target_epsilon", field="mechanism")
         if (self.admission is Admission.ALLOWLIST) != (self.enrolment_key is not None):
             raise ConfigurationError("an allowlist needs an enrolment key; open admission has none", field="admission")
 
@@ -101,8 +111,9 @@ class OpenedManifest:
         round_id: SHA-256 of the signed envelope.
         learner: Id of the learner that signed it.
         manifest: The content.
-        clustering: Its clustering, decoded.
+        clustering: The clusters that get a roster each.
         label_space: Its classes.
+        counted: If all peers form one group of masked counts, the clusters that it counts. ``clustering`` then has one.
     """
 
     round_id: bytes
@@ -110,6 +121,7 @@ class OpenedManifest:
     manifest: Manifest
     clustering: Clustering
     label_space: LabelSpace
+    counted: Clustering | None = None
 
 
 def sign(manifest: Manifest, keys: KeyRing) -> bytes:
@@ -134,12 +146,16 @@ def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedMa
     except ConfigurationError as exc:
         raise MalformedMessage(f"the manifest has an impossible value: {exc}") from exc
     check_public(manifest.round_key)  # peers cannot encrypt answers and reports for an invalid key
+    counted = None
+    if manifest.masking is not None and manifest.masking.one_group:
+        counted, clustering = clustering, replace(clustering, cluster_of_centroid=0 * clustering.cluster_of_centroid)
     return OpenedManifest(
         round_id=hashlib.sha256(envelope).digest(),
         learner=signed.peer_id,
         manifest=manifest,
         clustering=clustering,
         label_space=label_space,
+        counted=counted,
     )
 
 

@@ -12,6 +12,11 @@
     Probe                       Done                     peer -> peer
     Report                      Receipt                  peer -> learner
     Done                        Done                     learner -> peer, when it has all reports
+    GetDeal                     Deal                     learner -> peer, for masked sums, as the next four
+    Dealers                     Report
+    Summands                    Confirmations
+    Confirmations               Shares
+    Receipt or NoSum            Done
     GetRound                    RoundReply               peer -> learner, for private updates
     Contribute                  Done                     peer -> learner, for private updates
     any request                 Refusal                  with `retry` if it may succeed later
@@ -28,6 +33,8 @@ from typing import Annotated, TypeAlias
 
 import msgspec
 from msgspec import Meta
+
+from p2p_labeldp.events import Reason
 
 DIGEST_BYTES = 32
 ROOT_BYTES = 8  # salted hash of a set of records; short, because attackers do not know the salt in advance
@@ -49,6 +56,7 @@ Salt = Annotated[int, Meta(ge=0, le=(1 << 63) - 1)]  # the widest that msgspec b
 RecordBytes = Annotated[bytes, Meta(max_length=MAX_RECORD_BYTES)]
 Records = Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_OFFER_RECORDS)]
 Envelope = Annotated[bytes, Meta(max_length=MAX_ENVELOPE_BYTES)]
+GroupBytes = Annotated[bytes, Meta(max_length=1 << 16)]  # up to 128 bytes for each member of a masked sum
 RosterEnvelope = Annotated[bytes, Meta(max_length=MAX_ENVELOPE_BYTES // 2)]  # 10,000 ids; two fit a message
 # A host name or IP address as in URLs. Whether it exists shows when a peer connects to it. The pattern keeps other text
 # out of logs and tables.
@@ -195,7 +203,7 @@ class Probe(Message, frozen=True, tag="probe"):
 
 
 class Report(Message, frozen=True, tag="report"):
-    """Report of a peer: its features and the sealed label of the selected member, sealed for the learner."""
+    """Report of a peer: its features and a sealed label or a masked vector, sealed for the learner."""
 
     round_id: Hash
     roster: Hash
@@ -206,6 +214,52 @@ class Receipt(Message, frozen=True, tag="receipt"):
     """The learner's signed receipt for one report."""
 
     receipt: RecordBytes
+
+
+class GetDeal(Message, frozen=True, tag="deal?"):
+    """Starts a masked sum: requests the shares of a member's secrets."""
+
+    roster: Hash
+
+
+class Deal(Message, frozen=True, tag="deal"):
+    """A member's public mask key, a box of shares for each member, and the SHA-256 of its seed and of each share."""
+
+    mask_key: Hash
+    seed_digest: Hash
+    boxes: GroupBytes
+    share_digests: GroupBytes
+
+
+class Dealers(Message, frozen=True, tag="dealers"):
+    """The signed list of members that have dealt, and their boxes for the recipient."""
+
+    listed: GroupBytes
+    boxes: GroupBytes
+
+
+class Summands(Message, frozen=True, tag="summands"):
+    """The signed list of members whose vectors are in the sum."""
+
+    listed: GroupBytes
+
+
+class Confirmations(Message, frozen=True, tag="confirmations"):
+    """Tags that confirm the list of summed members: from one member to each of them, or from each to one."""
+
+    tags: GroupBytes
+
+
+class Shares(Message, frozen=True, tag="shares"):
+    """One share of each dealer, sealed for the learner."""
+
+    sealed: GroupBytes
+
+
+class NoSum(Message, frozen=True, tag="no sum"):
+    """Tells a member why it is in no sum."""
+
+    reason: Reason
 
 
 class GetRound(Message, frozen=True, tag="round?"):
@@ -253,6 +307,13 @@ AnyMessage: TypeAlias = (
     | Probe
     | Report
     | Receipt
+    | GetDeal
+    | Deal
+    | Dealers
+    | Summands
+    | Confirmations
+    | Shares
+    | NoSum
     | GetRound
     | RoundReply
     | Contribute

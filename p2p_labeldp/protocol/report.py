@@ -84,14 +84,17 @@ def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: in
     """
     plaintext = keys.open(report.sealed, info=report_info(report.round_id, report.roster, reporter))
     content = decode_payload(plaintext, _content_decoder)
-    if len(content.features) != dimension or not all(
-        math.isfinite(feature) and abs(feature) < LARGEST_FEATURE for feature in content.features
-    ):
-        raise MalformedMessage(f"{dimension} finite features below {LARGEST_FEATURE} are needed")
+    check_features(content.features, dimension)
     label = keys.open(content.box, info=answer_info(report.round_id, report.roster, reporter))
     if len(label) != 1 or label[0] >= num_classes:
         raise MalformedMessage("the sealed label is not in the label space")
     return OpenedReport(features=content.features, label=label[0])
+
+
+def check_features(features: tuple[float, ...], dimension: int) -> None:
+    """Raises ``MalformedMessage`` unless a report has this number of features, and a model can be trained on them."""
+    if len(features) != dimension or not all(math.isfinite(one) and abs(one) < LARGEST_FEATURE for one in features):
+        raise MalformedMessage(f"{dimension} finite features below {LARGEST_FEATURE} are needed")
 
 
 def digest(report: Report) -> bytes:

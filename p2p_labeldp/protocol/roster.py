@@ -2,6 +2,9 @@
 
 For a cluster of s members it contains delta = 1/s^2, the holding minimum h and the flip probability. Peers do not trust
 these: they recompute the guarantee for this flip probability. They do not check whether a smaller one would be enough.
+
+The roster of a masked sum has delta = 0, and the smallest number of summed members in place of h. No label is flipped,
+so its flip probability is the one at which a flipped label would be pure noise.
 """
 
 from __future__ import annotations
@@ -47,6 +50,11 @@ class Roster(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     delta: float
     holding_minimum: Annotated[int, Meta(ge=1)]
     flip_probability: Annotated[float, Meta(ge=0, le=1)]
+
+    @property
+    def is_for_sum(self) -> bool:
+        """Whether the members add up masked values instead of exchanging labels."""
+        return self.delta == 0
 
 
 _decoder = msgspec.msgpack.Decoder(Roster)
@@ -107,6 +115,15 @@ class Terms(Protocol):
 
 def plan_for(size: int, terms: Terms) -> planning.RosterPlan:
     """Returns the plan of a cluster: with the smallest flip probability for the target, or with the manifest's own."""
+    if getattr(terms, "masking", None) is not None:  # terms that programs of version 0.1 define have no such field
+        planning.roster_delta(size)  # refuses a cluster of one
+        return planning.RosterPlan(
+            size=size,
+            delta=0.0,
+            holding_minimum=planning.holding_minimum(size, terms.tolerated_loss),
+            flip_probability=largest_flip(len(terms.classes)),
+            num_classes=len(terms.classes),
+        )
     return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, len(terms.classes))
 
 

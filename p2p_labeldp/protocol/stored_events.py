@@ -20,6 +20,7 @@ from p2p_labeldp.events import (
     Asked,
     Committed,
     Contributed,
+    Counted,
     Ended,
     Fact,
     Flipped,
@@ -28,6 +29,7 @@ from p2p_labeldp.events import (
     Joined,
     Ready,
     Reported,
+    SumEnded,
 )
 
 
@@ -159,6 +161,37 @@ class Closed(Fact, frozen=True, kw_only=True, tag=True):
     manifest: bytes
 
 
+class Summed(Fact, frozen=True, kw_only=True, tag=True):
+    """Entry of a peer's ledger: the label was released in a masked sum with this epsilon. Ids and digests are hex."""
+
+    label_id: str
+    round_id: str
+    roster: str
+    epsilon: float
+    label_space: str
+    num_classes: int
+
+
+class TookList(Fact, frozen=True, kw_only=True, tag=True):
+    """The learner's request with a list of a masked sum, which the peer has accepted. It accepts no other."""
+
+    request: bytes
+
+
+class Replied(Fact, frozen=True, kw_only=True, tag=True):
+    """A member's reply in a step of a masked sum, as the learner got it."""
+
+    group: int
+    place: int
+    reply: bytes
+
+
+class StepEnded(Fact, frozen=True, kw_only=True, tag=True):
+    """The learner takes no more replies in the current step of a masked sum."""
+
+    group: int
+
+
 class ContributedAs(Contributed, frozen=True, kw_only=True, tag=True):
     """Contribution of a peer to a round of private updates, and its epsilon: 0 if it contains no update.
 
@@ -218,6 +251,12 @@ KeptFact: TypeAlias = (
     | AcceptedFrom
     | Closed
     | Flipped
+    | Summed
+    | TookList
+    | Replied
+    | StepEnded
+    | Counted
+    | SumEnded
     | ContributedAs
     | RunOpened
     | Checkpoint
@@ -227,6 +266,7 @@ KeptFact: TypeAlias = (
 KINDS: tuple[type[Fact], ...] = get_args(KeptFact)
 _PRIVATE = frozenset(
     {Flipped, TimedBy, Cleared, Abandoned, OpenedWith, Heard, Rostered, Closed, RunOpened, Checkpoint, RunClosed}
+    | {Summed, TookList, Replied, StepEnded}
 )
 _SHOWN_AS: dict[type[Fact], type[Fact]] = {
     JoinedAs: Joined,

@@ -17,6 +17,8 @@ engine. Peers have the same names as in the events.
     ended     peer, outcome, reason                         the member itself
     report    peer, cluster, features, label                the learner; a coalition also sees the origin if one of its
               (origin)                                      members requested or gave the label
+    vector    peer, cluster, features                       the learner of masked counts, in place of a report
+    sum       cluster, members, counts                      the learner of masked counts: the noisy count of each class
     refusal   about                                         the party that refused a message
     exchange  peer, to, about, sent, received               both parties of a request
     exchange  peer, to, sent, received                      an observer: every request on the network, without content
@@ -42,6 +44,7 @@ from p2p_labeldp.events import (
     Answered,
     Asked,
     Committed,
+    Counted,
     Ended,
     Exchanged,
     Fact,
@@ -150,9 +153,12 @@ class _Run:
     held: dict[Name, float] = field(default_factory=dict)
     answers: list[Answered] = field(default_factory=list)
     exchanges: list[Exchanged] = field(default_factory=list)
+    masked: bool = False
 
     def take(self, fact: Fact) -> None:
         match fact:
+            case Counted():
+                self.masked = True
             case Opened():
                 self.names[fact.id] = LEARNER
             case Joined():
@@ -202,7 +208,7 @@ def view(facts: Sequence[Fact], party: Adversary, *, features: dict[Name, tuple[
         raise ConfigurationError(f"the run has no peers {', '.join(strangers)}", field="--as")
     if party.observer and not run.exchanges:
         raise ConfigurationError("this run had no network; use the engine virtual or processes", field="--as")
-    if (party.mates or party.observer) and run.held and not run.mate:
+    if (party.mates or party.observer) and run.held and not run.mate and not run.masked:
         raise ConfigurationError(
             "a run without a seed does not save who requested a label from whom; use --as learner", field="--as"
         )
@@ -233,7 +239,7 @@ def _rosters(facts: Iterable[Fact], run: _Run, party: Adversary) -> Iterator[Lin
                 "at": fact.at,
                 "cluster": fact.cluster,
                 "size": fact.size,
-                "flip_probability": fact.flip_probability,
+                "flip_probability": fact.flip_probability if fact.delta else None,  # a masked sum has none
                 "delta": fact.delta,
                 "holding_minimum": fact.holding_minimum,
                 "members": list(run.members[fact.cluster]),
@@ -262,6 +268,22 @@ def _observed(
     for fact in facts:
         mine = fact.peer in party.mates
         match fact:
+            case Counted() if party.learner:
+                yield {
+                    "saw": "sum",
+                    "at": fact.at,
+                    "cluster": fact.cluster,
+                    "members": fact.members,
+                    "counts": fact.counts,
+                }
+            case Accepted() if party.learner and run.masked:
+                yield {
+                    "saw": "vector",
+                    "at": fact.at,
+                    "peer": fact.peer,
+                    "cluster": fact.cluster,
+                    "features": features[fact.peer],
+                }
             case Accepted() if party.learner:
                 origin = {"origin": origins[fact.peer]} if fact.peer in origins else {}
                 yield {

@@ -50,11 +50,11 @@ WHO = {
 CENTRAL_LEARNER = "It sees the randomly changed labels and the model."
 """What the learner sees if participants exchange no labels."""
 SUMMING_LEARNER = {
-    "learner": "It sees, for each cluster, noisy numbers of participants with each label, and no single label.",
-    "learner+1": "The same. The noise is sufficient even if some participants help the learner.",
-    "learner+all": "All other participants help the learner. Then only the noise of the person's own program is left.",
+    "learner": "It sees noisy sums over many participants, and no single label.",
+    "learner+1": "The same. The noise is sufficient even if so many participants help the learner and cheat.",
+    "learner+all": "More participants help the learner. Then only the noise of the person's own program is left.",
 }
-"""What the learner sees of masked counts."""
+"""What the learner sees of masked sums."""
 SHUFFLED_LEARNER = "A trusted third party mixes the labels of a cluster before the learner sees them."
 """What the learner sees with a trusted shuffler."""
 
@@ -105,8 +105,8 @@ def who(view: str, mechanism: str) -> tuple[str, str]:
         name, sees = f"The learner with {view.removeprefix('learner+')} other participants", WHO["learner+1"][1]
     if mechanism == "permute" and view == "learner":
         return name, SHUFFLED_LEARNER
-    if mechanism == "masked_counts" and view in SUMMING_LEARNER:
-        return name, SUMMING_LEARNER[view]
+    if mechanism.startswith("masked_"):
+        return name, SUMMING_LEARNER.get(view, SUMMING_LEARNER["learner+1"])
     if mechanism not in ("resampling", "permute") and view.startswith("learner"):
         return name, CENTRAL_LEARNER
     return name, sees

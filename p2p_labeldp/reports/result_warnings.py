@@ -69,7 +69,13 @@ def _due(result: Result) -> Iterator[Caution]:
             f" smallest has {least}. Small clusters protect less.",
         )
     weaker = [view for view in result.views if _weaker(view, learner)]
-    if weaker:
+    if weaker and "mates" not in views:  # masked sums, in which members forward no labels
+        yield Caution(
+            code="coalitions",
+            text="The noise allows for the number of malicious participants that the table states. With more of them,"
+            " or if anyone may join, only its last line holds. One malicious participant can falsify the sums.",
+        )
+    elif weaker:
         yield Caution(
             code="coalitions",
             text="The guarantee against the learner alone does not hold if other participants or an observer of the"

@@ -20,18 +20,20 @@ from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.config import Config
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Ended, Fact, Outcome
+from p2p_labeldp.events import Accepted, Counted, Ended, Fact, Outcome
 from p2p_labeldp.learning.corrected_loss import soft_targets
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
+from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 RESAMPLING = "resampling"
-"""The kind that peers run (Algorithm 2)."""
+"""Algorithm 2."""
 MASKED_COUNTS = "masked_counts"
+RUN_BY_PEERS = RESAMPLING, MASKED_COUNTS
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -52,8 +54,14 @@ class CentralRelease:
     targets: npt.NDArray[np.float64] | None
     counts: npt.NDArray[np.int64] | None = None
 
+    def counted(self) -> list[Counted]:
+        """Returns the noisy counts as events; none for other mechanisms."""
+        sizes, rows = np.bincount(self.clusters).tolist(), [] if self.counts is None else self.counts.tolist()
+        return [Counted(peer="learner", cluster=i, members=sizes[i], counts=tuple(row)) for i, row in enumerate(rows)]
+
     def facts(self) -> Iterator[Fact]:
         """Yields a report and an outcome for each peer. There are no label requests."""
+        yield from self.counted()
         for peer, (cluster, label) in enumerate(zip(self.clusters.tolist(), self.labels.tolist(), strict=True)):
             yield Accepted(peer=peer, cluster=cluster, label=label)
             yield Ended(peer=peer, outcome=Outcome.REPORTED)
@@ -149,12 +157,7 @@ def of_clusters(mechanism: LabelMechanism, sizes: Sequence[int]) -> list[Cluster
 def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = ()) -> list[ViewResult]:
     """Returns the guarantee against each adversary. ``sizes`` are those of the clusters, for ``masked_counts``."""
     if isinstance(mechanism, MaskedCounts):
-        enough = "exact: noisy counts; nobody sees a label"
-        epsilons = {"learner": (mechanism.epsilon, enough)}
-        if min((group.colluders for group in mechanism.groups(sizes).values()), default=0):
-            epsilons["learner+1"] = mechanism.epsilon, enough
-        epsilons["learner+all"] = max(_with_everyone(mechanism, sizes)), "exact: the peer's own share of the noise"
-        return [ViewResult(view=view, epsilon=e, delta=0.0, method=why) for view, (e, why) in epsilons.items()]
+        return masked_rounds.views(mechanism, set(mechanism.groups(sizes).values()))
     method = "no mechanism"
     if isinstance(mechanism, UniformRR):
         method = "exact: randomized response"
@@ -172,13 +175,8 @@ def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = ()) -> list[ViewR
 def _with_everyone(mechanism: MaskedCounts, sizes: Sequence[int]) -> list[float]:
     """Returns the epsilon of each cluster against the learner with all other members of the group."""
     groups = mechanism.groups(sizes)
-    known = {
-        shares: masked_sums.epsilon(
-            honest=1, shares=shares, noise_scale=mechanism.noise_scale, num_classes=mechanism.num_classes
-        )
-        for shares in {group.honest for group in groups.values()}
-    }
-    return [known[groups[cluster].honest] if cluster in groups else 0.0 for cluster in range(len(sizes))]
+    known = {group: masked_sums.local_epsilon(mechanism, group) for group in set(groups.values())}
+    return [known[groups[cluster]] if cluster in groups else 0.0 for cluster in range(len(sizes))]
 
 
 def _flip(mechanism: LabelMechanism) -> float | None:

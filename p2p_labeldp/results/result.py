@@ -123,6 +123,10 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Of own data: how it was read, and what to beware of. None of them depends on who has which label."""
     verdict: Verdict | None = None
     """Whether the private model is of any use; left out if none was trained."""
+    groups: list[ClusterResult] = []
+    """Rosters of peers that added up masked counts; otherwise left out. ``clusters`` then has the summed members."""
+    sums: list[list[int]] = []
+    """Of masked counts: the noisy count of each class, in the order of ``clusters``; otherwise left out."""
 
     @property
     def study(self) -> bool:

@@ -3,17 +3,21 @@
 import numpy as np
 import pytest
 
-from p2p_labeldp.crypto.pair_masks import MaskKey, mask, signed
-from p2p_labeldp.errors import ConfigurationError, MalformedMessage
+from p2p_labeldp.crypto.pair_masks import PairKey, decrypt, encrypt, mask, signed
+from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
 
 
-def test_both_members_of_a_pair_get_the_same_mask():
-    one, two = MaskKey(b"a" * 32), MaskKey(b"b" * 32)
-    ours, theirs = (one.pair_mask(two.public, info=b"x", length=7), two.pair_mask(one.public, info=b"x", length=7))
-    assert ours.dtype == np.uint32
-    assert ours.tolist() == theirs.tolist()
-    assert ours.tolist() != one.pair_mask(two.public, info=b"y", length=7).tolist()
-    assert ours.tolist() != one.pair_mask(MaskKey(b"c" * 32).public, info=b"x", length=7).tolist()
+def test_only_the_members_of_a_pair_share_its_secret():
+    one, two = PairKey(b"a" * 32), PairKey(b"b" * 32)
+    assert one.shared(two.public) == two.shared(one.public) != one.shared(PairKey(b"c" * 32).public)
+
+
+def test_a_box_opens_only_unchanged_and_with_its_secret_and_purpose():
+    box = encrypt(b"s" * 32, b"share", info=b"x")
+    assert decrypt(b"s" * 32, box, info=b"x") == b"share"
+    for secret, other, info in ((b"t", box, b"x"), (b"s", box[::-1], b"x"), (b"s", box, b"y")):
+        with pytest.raises(AuthenticationFailed):
+            decrypt(secret * 32, other, info=info)
 
 
 def test_a_shorter_mask_is_the_start_of_a_longer_one():
@@ -28,13 +32,13 @@ def test_bits_of_masks_are_uniform():
 
 @pytest.mark.parametrize("public", [bytes(32), b"\x01" + bytes(31), b"short"])
 def test_a_key_that_shares_no_secret_is_refused(public):
-    with pytest.raises(MalformedMessage, match="not a usable mask key"):
-        MaskKey(b"a" * 32).pair_mask(public, info=b"", length=1)
+    with pytest.raises(MalformedMessage, match="not a usable key"):
+        PairKey(b"a" * 32).shared(public)
 
 
 def test_a_secret_of_another_length_is_refused():
     with pytest.raises(ConfigurationError):
-        MaskKey(b"short")
+        PairKey(b"short")
 
 
 def test_sums_are_read_with_their_sign():

@@ -10,6 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from p2p_labeldp.errors import MalformedMessage, ProtocolError
+from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import admission, manifest, report, roster, wire
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip import ready_records as closing
@@ -24,15 +25,20 @@ from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Ask,
     Begin,
+    Confirmations,
     Contact,
     Contradiction,
     Contribute,
+    Deal,
+    Dealers,
     Digest,
     Done,
+    GetDeal,
     GetManifest,
     GetRoster,
     GetRound,
     ManifestReply,
+    NoSum,
     Offer,
     Place,
     Probe,
@@ -42,6 +48,8 @@ from p2p_labeldp.protocol.messages import (
     Report,
     RosterReply,
     RoundReply,
+    Shares,
+    Summands,
     Topic,
 )
 from p2p_labeldp.protocol.report import answer_info
@@ -60,6 +68,11 @@ CONTACT = Contact(bytes(32), 0, PLACE)
 ROOTED = Digest(bytes(8), Topic.CLOSING, 0, b"", (), 0, None, bytes(8))
 
 MESSAGES = {
+    GetDeal: st.builds(GetDeal, HASH),
+    Deal: st.builds(Deal, HASH, HASH, BLOB, BLOB),
+    Dealers: st.builds(Dealers, BLOB, BLOB),
+    **{kind: st.builds(kind, BLOB) for kind in (Summands, Confirmations, Shares)},
+    NoSum: st.builds(NoSum, st.sampled_from(Reason)),
     GetManifest: st.builds(GetManifest, st.from_regex(r"\A[a-z0-9_.:-]{1,253}\Z"), st.integers(1, 65535)),
     ManifestReply: st.builds(ManifestReply, BLOB, st.floats(0, 1e9)),
     Digest: st.builds(

@@ -41,7 +41,7 @@ def test_a_central_mechanism_releases_every_label_and_states_its_guarantee(kind)
     views = {view.view: view.epsilon for view in result.views}
     assert views["learner"] == wanted
     if kind == "masked_counts":  # the only kind whose noise comes from all members together
-        assert views["learner+1"] == wanted
+        assert views["learner+4"] == wanted
         assert 2 < views["learner+all"] == result.clusters[0].local_epsilon
         assert done.noisy.counts.sum(axis=1).tolist() == [cluster.size for cluster in result.clusters]
     else:
@@ -67,13 +67,13 @@ def test_only_the_same_seed_gives_the_same_release(kind):
 
 
 @pytest.mark.parametrize("engine", ["processes", "virtual"])
-@pytest.mark.parametrize("kind", KINDS)
-def test_peers_only_run_resampling(kind, engine):
+@pytest.mark.parametrize("kind", KINDS[1:])
+def test_peers_run_no_central_mechanism(kind, engine):
     with pytest.raises(ConfigurationError) as caught:
         experiment.prepare(small(kind), engine=engine, seed=0)
     assert str(caught.value) == (
-        f"mechanism.kind: {kind!r} given; 'resampling' is what peers do, the other kinds are played by the population"
-        " engine only"
+        f"mechanism.kind: {kind!r} given; peers run 'resampling' and 'masked_counts'; for other kinds add --engine"
+        " population"
     )
     experiment.prepare(small("resampling"), engine=engine, seed=0)
 

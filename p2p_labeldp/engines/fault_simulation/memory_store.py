@@ -5,7 +5,17 @@ from __future__ import annotations
 from p2p_labeldp.events import Fact, Flipped
 from p2p_labeldp.protocol import stored_events as kept
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.stored_events import Abandoned, Closed, EndedIn, Heard, JoinedAs, OpenedWith
+from p2p_labeldp.protocol.stored_events import (
+    Abandoned,
+    Closed,
+    EndedIn,
+    Heard,
+    JoinedAs,
+    OpenedWith,
+    Replied,
+    StepEnded,
+    Summed,
+)
 
 
 class MemoryStore:
@@ -13,7 +23,7 @@ class MemoryStore:
 
     def __init__(self) -> None:
         self._log: list[Fact] = []
-        self._releases: list[Flipped] = []
+        self._releases: list[Flipped | Summed] = []
 
     def facts(self) -> list[Fact]:
         """The events of the log, the oldest first."""
@@ -32,7 +42,7 @@ class MemoryStore:
         if not isinstance(fact, kept.KINDS):
             return
         match fact:
-            case Flipped():
+            case Flipped() | Summed():
                 if self.ledger().enter(fact):
                     self._releases.append(fact)
                 return
@@ -45,7 +55,7 @@ class MemoryStore:
                     return
                 self._log = [one for one in self._log if isinstance(one, JoinedAs)]
             case Closed():
-                self._log = [one for one in self._log if not isinstance(one, OpenedWith | Heard)]
+                self._log = [one for one in self._log if not isinstance(one, OpenedWith | Heard | Replied | StepEnded)]
             case _:
                 pass
         self._log.append(fact)

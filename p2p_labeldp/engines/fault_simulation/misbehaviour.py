@@ -261,7 +261,8 @@ def _altered(play: ScenarioRun, reply: Message | None, **changes: object) -> Mes
 
 def _weak_roster(play: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     fixed = play.study.terms.flip_probability
-    assert fixed is not None  # scenarios fix the flip
+    if fixed is None:  # masked counts
+        return _altered(play, reply, holding_minimum=1)
     return _altered(play, reply, flip_probability=fixed / 2)
 
 

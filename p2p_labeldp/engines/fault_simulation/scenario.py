@@ -35,6 +35,7 @@ from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, GetManifest, ManifestReply, Receipt, Report
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import MAX_SEED, Stream
 
 DEADLINES = Deadlines(join=10.0, exchange=16.0, closing=21.0, report=26.0)
@@ -186,7 +187,7 @@ class ScenarioRun:
             ValueError,
         ) as exc:
             raised = [f"raised {type(exc).__name__}: {exc}"]
-        seen = self._witnessed()
+        reports, broken, shifts = self._judged()
         ends = {fact.peer: fact for fact in self._facts if isinstance(fact, Ended)}
         outcomes: dict[str, int] = {}
         for fact in ends.values():
@@ -200,9 +201,9 @@ class ScenarioRun:
             trace_hash=self.network.trace_hash,
             messages=self.network.messages,
             outcomes=dict(sorted(outcomes.items())),
-            reports=len(seen.reports),
-            broken=raised or invariants.broken(seen),
-            shifts=list(invariants.mate_shifts(seen)),
+            reports=reports,
+            broken=raised or broken,
+            shifts=shifts,
         )
 
     # -- starts and restarts ---------------------------------------------------------------------------------------
@@ -255,7 +256,7 @@ class ScenarioRun:
         return who
 
     def _restored(self) -> Collector:
-        return Collector.restore(
+        return collector_for(self.cast.opened).restore(
             self._disks[LEARNER].facts(),
             envelope=self.cast.envelope,
             opened=self.cast.opened,
@@ -341,12 +342,20 @@ class ScenarioRun:
 
     # -- after the round -------------------------------------------------------------------------------------------
 
-    def _witnessed(self) -> Witnessed:
+    def _judged(self) -> tuple[int, list[str], list[tuple[int, int]]]:
+        """Returns the number of reports, the violated invariants, and the distances to selected members."""
+        seen = self._witnessed()
+        return len(seen.reports), invariants.broken(seen), list(invariants.mate_shifts(seen))
+
+    def _final_learner(self) -> Collector:
         learner = self.collector
         if not self.network.alive(self._ids[LEARNER]):
             learner = self._restored()  # a crashed learner has what its store contains
             learner.start(DEADLINES.report + GRACE_SECONDS)
-        terms = self.study.terms
+        return learner
+
+    def _witnessed(self) -> Witnessed:
+        learner, terms = self._final_learner(), self.study.terms
         assert terms.flip_probability is not None
         running = {party for party in self._disks if self.network.alive(self._ids[party])}
         names = {party: self._name(self._ids[party]) for party in self._disks}

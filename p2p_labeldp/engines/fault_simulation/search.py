@@ -8,7 +8,7 @@ from dataclasses import replace
 import msgspec
 
 from p2p_labeldp.auditing import invariants
-from p2p_labeldp.engines.fault_simulation import scenario
+from p2p_labeldp.engines.fault_simulation import scenario, sum_scenario
 from p2p_labeldp.engines.fault_simulation.faults import AnyFault
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioResult
 from p2p_labeldp.errors import ConfigurationError
@@ -46,6 +46,22 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
         return bool(self.failures) or self.mate_p_value < invariants.MATE_FAILURE
 
 
+def draw(seed: int, preset: str, mechanism: str) -> Scenario:
+    """Draws the scenario of a seed for ``resampling`` or ``masked_counts``.
+
+    Raises:
+        ConfigurationError: The preset, seed or mechanism does not exist.
+    """
+    if mechanism not in ("resampling", "masked_counts"):
+        raise ConfigurationError(f"{mechanism!r} given; resampling or masked_counts is possible", field="--mechanism")
+    return scenario.draw(seed, preset) if mechanism == "resampling" else sum_scenario.draw(seed, preset)
+
+
+def play(drawn: Scenario) -> ScenarioResult:
+    """Simulates a scenario, and checks the invariants of its mechanism."""
+    return scenario.play(drawn) if drawn.study.terms.masking is None else sum_scenario.SumScenarioRun(drawn).verdict()
+
+
 def only(drawn: Scenario, places: Iterable[int]) -> Scenario:
     """Returns the scenario with only the faults that have the indices ``places``.
 
@@ -68,7 +84,7 @@ def shrink(drawn: Scenario) -> list[int]:
         shrunk = False
         for place in list(kept):
             fewer = [one for one in kept if one != place]
-            if scenario.play(only(drawn, fewer)).broken:
+            if play(only(drawn, fewer)).broken:
                 kept, shrunk = fewer, True
     return kept
 
@@ -80,6 +96,7 @@ def search(
     *,
     enough: int = 10,
     watch: Callable[[ScenarioResult], None] = lambda _: None,
+    mechanism: str = "resampling",
 ) -> Summary:
     """Runs the scenarios of ``count`` consecutive seeds.
 
@@ -89,14 +106,15 @@ def search(
         count: Number of seeds.
         enough: Number of failing scenarios after which the search stops.
         watch: Gets the result of each scenario.
+        mechanism: As in ``draw``.
     """
     outcomes: dict[str, int] = {}
     shifts: dict[int, dict[int, int]] = {}
     failures: list[Failure] = []
     messages = reports = played = 0
     for seed in range(first_seed, first_seed + count):
-        drawn = scenario.draw(seed, preset)
-        verdict = scenario.play(drawn)
+        drawn = draw(seed, preset, mechanism)
+        verdict = play(drawn)
         watch(verdict)
         played += 1
         messages += verdict.messages

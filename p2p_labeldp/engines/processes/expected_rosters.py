@@ -40,9 +40,9 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
 
 
 def expected_rosters(study: Study) -> ExpectedRosters | None:
-    """Plans the rosters that a run has if all its peers join. None if its flip probability is given."""
+    """Plans the rosters that a run has if all its peers join. None if there is no flip probability to plan."""
     terms = study.terms
-    if terms.target_epsilon is None:
+    if terms.target_epsilon is None or terms.masking is not None:
         return None
     counts = np.bincount(Clustering.from_payload(terms.clustering).assign(study.features))
     sizes = sorted({int(count) for count in counts if count >= max(2, terms.minimum_size)})

@@ -86,6 +86,8 @@ def _specs(study: Study, block: addresses.Block, learner: Address) -> list[PeerS
 def _phases(events: list[Fact]) -> dict[str, float]:
     """Returns the actual length of each phase, from the events of the peers."""
     marks = {"join": facts.Committed, "exchange": facts.Ready, "closing": facts.Reported, "report": Ended}
+    if any(isinstance(fact, facts.SumEnded) for fact in events):
+        marks = {"join": facts.Committed, "mask": facts.Reported, "unmask": Ended}
     seconds, before = {}, 0.0
     for name, kind in marks.items():
         last = max((fact.at for fact in events if isinstance(fact, kind)), default=before)

@@ -251,8 +251,7 @@ class Collector(Machine):
             self.persist(Closed(peer=self.name, at=now, manifest=self.envelope))
 
     def _closed(self, at: float) -> None:
-        everything = self.state is CollectorState.ACCEPTING and len(self.reports) == len(self._cluster_of)
-        self.whole = everything or at >= self._deadlines.report
+        self.whole = self.complete or at >= self._deadlines.report
         self._go("end")
         self._round_keys = None
         self._gathering.end()
@@ -366,6 +365,14 @@ class Collector(Machine):
             )
         except ProtocolError:
             return Refusal("bad_box")
+        receipt = self._accept(message, content, sender=sender, cluster=cluster, now=now)
+        if self.complete:
+            self._early.release(now)
+        return receipt
+
+    def _accept(
+        self, message: Report, content: reports.OpenedReport, *, sender: bytes, cluster: int, now: float
+    ) -> Receipt:
         ordinal, name = self._ordinals[sender], self.name_of(sender)
         self.reports[sender] = AcceptedReport(
             reporter=sender, ordinal=ordinal, cluster=cluster, features=content.features, label=content.label
@@ -385,8 +392,6 @@ class Collector(Machine):
                 receipt=receipt.receipt,
             )
         )
-        if self.complete:
-            self._early.release(now)
         return receipt
 
     def receipt_of(self, reporter: bytes) -> bytes:

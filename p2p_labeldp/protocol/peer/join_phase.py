@@ -144,8 +144,13 @@ class Joining:
         if order != sorted(order):
             peer.refuse(Reason.ROSTER_MISMATCH, "roster: its members are out of order", now)
             return
+        self._check_terms(pending, now)
+
+    def _check_terms(self, pending: OpenedRoster, now: float) -> None:
+        """Computes the guarantee of a roster with the right members, and accepts or refuses it."""
+        peer = self._peer
         try:
-            roster.check_guarantee(pending.roster, len(members), peer.opened)
+            roster.check_guarantee(pending.roster, len(pending.members), peer.opened)
         except ClusterTooSmall as exc:
             peer.observe(Rejected(peer=peer.name, at=now, about=str(exc)))
             peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)

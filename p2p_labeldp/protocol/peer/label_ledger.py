@@ -12,14 +12,20 @@ the learner that its label is in no report. The entries are the ``Flipped`` even
 
 If a peer allows another roster, its guarantee becomes the local epsilon: no better bound is proved for two rosters
 together.
+
+A masked sum spends a label too (``Summed``). A sum and any other release of the same label exclude each other, unless
+the peer has a budget for all of them together. A sum counts with its epsilon, a flipped label with its local epsilon.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from decimal import Decimal
 
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.events import Flipped
+from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+from p2p_labeldp.protocol.stored_events import Summed
 
 
 class Ledger:
@@ -28,11 +34,15 @@ class Ledger:
     Args:
         releases: Releases before the last restart.
         another_roster: Whether the same flipped value may be released again in another roster.
+        budget: Largest total epsilon of a label that is in a masked sum. None: one release only.
     """
 
-    def __init__(self, releases: Iterable[Flipped] = (), *, another_roster: bool = False) -> None:
+    def __init__(
+        self, releases: Iterable[Flipped | Summed] = (), *, another_roster: bool = False, budget: float | None = None
+    ) -> None:
         self._another_roster = another_roster
-        self._releases: dict[str, list[Flipped]] = {}
+        self._budget = budget
+        self._releases: dict[str, list[Flipped | Summed]] = {}
         for release in releases:
             self._releases.setdefault(release.label_id, []).append(release)
 
@@ -46,6 +56,8 @@ class Ledger:
         """
         if (why := self._against_label_space(label_id, label_space)) is not None:
             return why
+        if self._sums(label_id) and self._budget is None:
+            return f"label spent: {label_id[:64]!r} was released in a masked sum"
         if self._another_roster or all(r.round_id == round_id.hex() for r in self._of(label_id)):
             return None
         return f"label spent: {label_id[:64]!r} was released in another round"
@@ -61,7 +73,22 @@ class Ledger:
                 )
             if (earlier.round_id, earlier.roster) != place and not self._another_roster:
                 return f"label spent: {label_id[:64]!r} was released in another roster"
+        if (sums := self._sums(label_id)) and not self._of(label_id):
+            classes = sums[0].num_classes
+            return self._against_budget(label_id, local_epsilon(flip_probability, classes), classes)
         return None
+
+    def against_sum(
+        self, label_id: str, *, round_id: bytes, epsilon: float, label_space: str, num_classes: int
+    ) -> str | None:
+        """Returns why the label cannot be released in a new masked sum, or None if it can.
+
+        A peer never joins the same round of sums again, with any label or budget. It would repeat its masks and noise,
+        and could confirm a second list.
+        """
+        if any(old.round_id == round_id.hex() for label in self._releases for old in self._sums(label)):
+            return "label spent: this peer was in a masked sum of the same round"
+        return self._against_label_space(label_id, label_space) or self._against_budget(label_id, epsilon, num_classes)
 
     def holds(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in this roster."""
@@ -78,12 +105,14 @@ class Ledger:
         releases = self._of(label_id)
         return releases[0].flipped_label if releases else None
 
-    def enter(self, release: Flipped) -> bool:
+    def enter(self, release: Flipped | Summed) -> bool:
         """Records a release, which spends the label. Returns False if exactly this release is recorded already.
 
         Raises:
             LabelAlreadyReleased: The label must not be released again. Nothing is recorded.
         """
+        if isinstance(release, Summed):
+            return self._enter_sum(release)
         at = {"round_id": bytes.fromhex(release.round_id), "roster": bytes.fromhex(release.roster)}
         why = self._against_label_space(release.label_id, release.label_space) or self.against_roster(
             release.label_id, flip_probability=release.flip_probability, **at
@@ -97,10 +126,38 @@ class Ledger:
         self._releases.setdefault(release.label_id, []).append(release)
         return True
 
+    def _enter_sum(self, new: Summed) -> bool:
+        if any((old.round_id, old.roster) == (new.round_id, new.roster) for old in self._sums(new.label_id)):
+            return False
+        why = self.against_sum(
+            new.label_id,
+            round_id=bytes.fromhex(new.round_id),
+            epsilon=new.epsilon,
+            label_space=new.label_space,
+            num_classes=new.num_classes,
+        )
+        if why is not None:
+            raise LabelAlreadyReleased(why)
+        self._releases.setdefault(new.label_id, []).append(new)
+        return True
+
+    def _against_budget(self, label_id: str, epsilon: float, num_classes: int) -> str | None:
+        spent = [one.epsilon for one in self._sums(label_id)]
+        spent += [local_epsilon(one.flip_probability, num_classes) for one in self._of(label_id)[:1]]  # one flip ever
+        if self._budget is None:
+            return f"label spent: {label_id[:64]!r} was released in another round" if spent else None
+        total = sum(Decimal(str(one)) for one in (*spent, epsilon))  # as written, so that 0.1 + 0.2 fits into 0.3
+        if total <= Decimal(str(self._budget)):
+            return None
+        return f"label budget: {label_id[:64]!r} would have epsilon {float(total):.6g} in all, above {self._budget:g}"
+
     def _against_label_space(self, label_id: str, label_space: str) -> str | None:
-        if all(release.label_space == label_space for release in self._of(label_id)):
+        if all(release.label_space == label_space for release in self._releases.get(label_id, [])):
             return None
         return f"label spent: {label_id[:64]!r} was released in another label space"
 
     def _of(self, label_id: str) -> list[Flipped]:
-        return self._releases.get(label_id, [])
+        return [one for one in self._releases.get(label_id, []) if isinstance(one, Flipped)]
+
+    def _sums(self, label_id: str) -> list[Summed]:
+        return [one for one in self._releases.get(label_id, []) if isinstance(one, Summed)]

@@ -81,6 +81,8 @@ class Peer(Participant):
             errors of its user.
     """
 
+    JOINING = Joining
+
     def __init__(
         self,
         *,
@@ -132,7 +134,7 @@ class Peer(Participant):
             cluster=self.cluster,
             host=address.host,
             port=address.port,
-            sealing_key=keys.sealing_public,
+            sealing_key=self._record_key(),
             sequence=sequence,
             expires=self.deadlines.report,
             ordinal=ordinal,
@@ -161,7 +163,7 @@ class Peer(Participant):
         self._started = self._silent = False
         self._moved = False  # whether it restarted in this round with another address
         self._told = {keys.peer_id}  # peers that know the new address
-        self._joining = Joining(peer=self, gossip=self._gossip, accepted=self._commit)
+        self._joining = self.JOINING(peer=self, gossip=self._gossip, accepted=self._commit)
         self._exchanging = Exchanging(peer=self, gossip=self._gossip, joining=self._joining)
         self._reporting = reporting = Reporting(self)
         self._comparing = Comparing(peer=self, gossip=self._gossip)
@@ -232,6 +234,9 @@ class Peer(Participant):
         self._set_off(now)
         self.set_alarm("snapshot", d.join - self.period / 2)
         self.set_alarm("join", d.join)
+
+    def _record_key(self) -> bytes:
+        return self.keys.sealing_public
 
     def _enter(self, now: float) -> None:
         """Stores the data of the peer record before it is sent. From now on, the peer can resume the round."""
@@ -351,6 +356,9 @@ class Peer(Participant):
                 records=tuple(entry.envelope for entry in self.directory.mates if entry.envelope != self._own),
             )
         )
+        self._begin(now)
+
+    def _begin(self, now: float) -> None:
         self._exchanging.begin(now)
         self._early.took_roster(now)
 
@@ -441,8 +449,7 @@ class Peer(Participant):
         if self._moved:
             self._announce(map(address_of, self.directory.mates), now)
         if past.ready is None and now <= self._exchanging.last_return:
-            self._exchanging.begin(now)  # it also probes again, because the replies were not stored
-            self._early.took_roster(now)
+            self._begin(now)  # it also probes again, because the replies were not stored
         elif past.silent is None and past.reported is None:  # not ready, or by a version that sent no probes
             self.spend(now)
             self.end(Outcome.ABSTAINED, Reason.CRASHED, now)

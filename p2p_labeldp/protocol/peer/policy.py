@@ -15,9 +15,10 @@ import math
 from dataclasses import dataclass, replace
 from functools import lru_cache
 
-from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting import masked_sums, planning
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import randomized_response
+from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.protocol.manifest import OpenedManifest
 
 LEAST_SIZE = 2
@@ -106,6 +107,23 @@ class Policy:
                 bounds both releases together, and every limit is compared with it.
         """
         return _against_roster(self, size, holding_minimum, flip_probability, num_classes, again)
+
+    def against_sum(self, mechanism: MaskedCounts, group: Group) -> str | None:
+        """Returns why the peer does not take part in a masked sum, or None if it does.
+
+        More colluders than the group allows for could confirm two lists, and so uncover this peer's vector. Against
+        them only its own share of the noise counts, which gives the local epsilon.
+        """
+        local = masked_sums.local_epsilon(mechanism, group)
+        together = mechanism.epsilon if (self.colluders or 0) <= group.colluders else local
+        for name, value, limit in (
+            ("epsilon", mechanism.epsilon, self.epsilon),
+            ("local epsilon", local, self.local_epsilon),
+            (f"epsilon with {self.colluders} colluding members", together, self.colluder_epsilon),
+        ):
+            if limit is not None and value > limit:
+                return f"policy: {name} {value:.6g} above {limit:g}"
+        return None
 
 
 def disagreement(opened: OpenedManifest, *, policy: Policy, dimension: int, study: bool) -> str | None:

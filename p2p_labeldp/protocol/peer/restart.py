@@ -5,9 +5,8 @@
     the join deadline                       left to find its cluster.
     later, without an accepted roster       It requests the roster again, which must list all members that it knew.
     in the exchange phase                   It probes the same members again, repeats its label request with the same
-    id,
-                                            and sends every member the same answer as before. It abstains unless every
-                                            member had time to repeat its request.
+                                            id, and sends every member the same answer as before. It abstains unless
+                                            every member had time to repeat its request.
     in the closing phase                    It signs the same ready record again and gossips.
     after it was cleared to report          It reports at the chosen time. A report that was sent before is sent again
                                             unchanged.
@@ -45,6 +44,7 @@ from p2p_labeldp.protocol.stored_events import (
     ReadyWith,
     ReportedAs,
     TimedBy,
+    TookList,
 )
 from p2p_labeldp.randomness import Randomness
 
@@ -64,6 +64,7 @@ class Past:
     cleared: Cleared | None = None
     reported: ReportedAs | None = None
     ended: EndedIn | Abandoned | None = None
+    lists: list[TookList] = field(default_factory=list)
 
     @property
     def silent(self) -> tuple[bytes, ...] | None:
@@ -133,6 +134,8 @@ def _add(past: Past, fact: Fact) -> None:
             past.held = fact
         case Ready():
             past.ready = fact
+        case TookList():
+            past.lists.append(fact)
         case Cleared():
             past.cleared = fact
         case ReportedAs():
@@ -161,6 +164,8 @@ def end(
     if past.committed is None:
         return [how]
     accepted = roster.reopen(past.committed.roster, keys=keys)
+    if accepted.roster.is_for_sum:  # its label is spent only if it sent a vector, and the ledger has that already
+        return [how]
     if ledger.holds(example.label_id, round_id=accepted.roster.round_id, roster=accepted.digest):
         return [how]
     exchange = Exchange(

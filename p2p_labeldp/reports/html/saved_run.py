@@ -15,7 +15,7 @@ from typing import Any
 
 from p2p_labeldp import events as fact_types
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Ended, Fact, Joined, Ready, Rejected, Reported, Signed, Tallied
+from p2p_labeldp.events import Accepted, Counted, Ended, Fact, Joined, Ready, Rejected, Reported, Signed, Tallied
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
 
@@ -131,7 +131,7 @@ def add_up(facts: Iterable[Fact]) -> Happened:
                 refused += 1
             case Signed():
                 holding[fact.cluster] = fact.holding_minimum
-        if isinstance(fact, Joined | Signed | Ready | Tallied | Reported | Accepted):
+        if isinstance(fact, Joined | Signed | Ready | Tallied | Reported | Accepted | Counted):
             first, last = times.get(type(fact), (fact.at, fact.at))
             times[type(fact)] = min(first, fact.at), max(last, fact.at)
     return Happened(phases=_phases(times), reasons=reasons, holding=holding, refused=refused)
@@ -144,6 +144,8 @@ def _phases(times: Mapping[type[Fact], tuple[float, float]]) -> list[Phase]:
     if accepted[1] <= 0:  # the population engine has no times
         return []
     phases = [Phase(name="join", begin=0.0, end=signed)]
+    if Counted in times:
+        return [*phases, Phase(name="masked sums", begin=signed, end=accepted[1])]
     if Ready in times and Tallied in times:
         ready, tallied = times[Ready][0], times[Tallied][1]
         phases.append(Phase(name="exchange", begin=signed, end=ready))

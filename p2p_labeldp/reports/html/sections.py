@@ -30,6 +30,9 @@ MECHANISMS = {
     "masked_counts": "Each participant adds random noise to its own label. Participants with similar features add up"
     " these values in such a way that only the sum becomes known: about how many of them have each label. The learner"
     " trains a model on these numbers.",
+    "masked_feature_sums": "Each participant writes its features under its own label and adds random noise. All"
+    " participants add up these values in such a way that only the sum becomes known: about what is typical of the"
+    " people with each label. The learner trains a model on this sum.",
     "cluster_rr": "A trusted curator collects the true labels. It counts them in each cluster, adds random noise to the"
     " counts, and randomly replaces labels by ones that are frequent in the cluster. The learner trains a model on the"
     " result.",
@@ -43,7 +46,7 @@ OUTCOMES = {
     "refused": "refused because of their own limits",
     "unreachable": "could not be reached",
     "late": "reported too late",
-    "invalid": "sent an invalid label",
+    "invalid": "sent an invalid label, or were in an invalid sum",
     "failed": "failed",
 }
 NOT_PROTECTED = (
@@ -99,7 +102,7 @@ def _what(run: KeptRun) -> str:
         ("Clusters", f"{len(result.clusters):,}"),
         (
             "Probability that a label was changed",
-            "no label was sent" if run.mechanism == "masked_counts" else flips(result.clusters),
+            "no label was sent" if run.mechanism.startswith("masked_") else flips(result.clusters),
         ),
         ("Run with", run.engine),
         ("Randomness", f"known seed {result.seed}: not private" if result.study else "secret, without a seed"),
@@ -185,8 +188,11 @@ def _clusters(run: KeptRun, key: str) -> str:
     heads = ("Cluster", "Members", "Label changed", "ε, learner alone", "δ", "ε, learner with everyone")
     left_out = len(clusters) - len(rows)
     caption = "Clusters, smallest first" + (f"; {left_out:,} larger ones are not shown" if left_out else "")
+    about = "In a larger cluster, a report can have the label of more members."
+    if run.mechanism.startswith("masked_"):
+        about = "The noise is the same in sums of any size, so larger sums are more accurate."
     return (
-        "<p>In a larger cluster, a report can have the label of more members.</p>"
+        f"<p>{about}</p>"
         + figures.sizes([cluster.size for cluster in clusters], key=key)
         + markup.table(heads, rows, caption=caption)
     )

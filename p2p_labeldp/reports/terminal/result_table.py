@@ -65,6 +65,8 @@ def _summary(result: Result) -> Text:
         ),
         "seconds": ", ".join(f"{name} {seconds:.1f}" for name, seconds in result.seconds.items()),
     }
+    if result.groups:
+        rows["groups"] = f"{len(result.groups)}; the noisy counts of {len(result.sums)} clusters were unmasked"
     if result.messages is not None:
         size = "" if result.bytes is None else f", {result.bytes / 1e6:,.1f} MB"
         rows["messages"] = f"{result.messages:,}{size}"
@@ -93,8 +95,18 @@ def _views(views: list[ViewResult]) -> Text:
     rows = [("who learns what", "epsilon", "at delta", "method")]
     for view in views:
         delta = "0" if view.delta == 0 else digits_up(view.delta)
-        rows.append((VIEWS.get(view.view, view.view), places_up(view.epsilon), delta, view.method))
-    return Text("\n".join(f"{who:<21}  {epsilon:>7}  {delta:>8}  {method}" for who, epsilon, delta, method in rows))
+        rows.append(
+            (
+                VIEWS.get(view.view, f"learner with {view.view.removeprefix('learner+')} members"),
+                places_up(view.epsilon),
+                delta,
+                view.method,
+            )
+        )
+    width = max(21, *(len(who) for who, *_ in rows))
+    return Text(
+        "\n".join(f"{who:<{width}}  {epsilon:>7}  {delta:>8}  {method}" for who, epsilon, delta, method in rows)
+    )
 
 
 def _clusters(clusters: list[ClusterResult]) -> Table:

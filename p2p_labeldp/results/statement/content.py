@@ -21,6 +21,7 @@ from p2p_labeldp.crypto import envelope
 from p2p_labeldp.crypto.identity import PUBLIC_BYTES, SIGNATURE_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import ViewResult
 
 NAME = "guarantee.json"
@@ -85,6 +86,19 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
     """SHA-256 of ``facts.jsonl``, in hex."""
     receipts: list[str]
     """SHA-256 of each receipt, in hex, sorted."""
+
+    @property
+    def has_groups(self) -> bool:
+        """Whether peers added up masked counts. ``clusters`` then lists their groups, which have the rosters."""
+        return self.mechanism.kind == "masked_counts" and self.engine is not Engine.POPULATION
+
+    def roster_of(self, cluster: int) -> int:
+        """Returns the id of the roster that has the members of a cluster."""
+        return group_of(cluster, [group.id for group in self.clusters]) if self.has_groups else cluster
+
+    def signed_flip(self, cluster: StatedCluster) -> float | None:
+        """Returns the flip probability that a cluster's roster must have."""
+        return (self.num_classes - 1) / max(self.num_classes, 1) if self.has_groups else cluster.flip_probability
 
     def terms(self) -> config.Config:
         """Returns the settings as a configuration. Its data set is arbitrary: no number of a statement depends on it.

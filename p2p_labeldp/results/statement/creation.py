@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -12,6 +13,7 @@ import numpy as np
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network.round_outcome import CollectedRoster, Evidence
+from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import Noisy, Result
 from p2p_labeldp.results.statement import content
 from p2p_labeldp.results.statement import evidence_checks as signed
@@ -70,7 +72,9 @@ def state(facts: str, *, result: Result, config: Config, noisy: Noisy, basis: Ba
     evidence, keys = basis.evidence, basis.keys
     digests = {} if evidence is None else {cluster: _digest(envelope) for cluster, envelope in evidence.rosters}
     minima = {roster.cluster: roster.holding_minimum for roster in basis.rosters}
-    counts = np.bincount(noisy.clusters, minlength=1 + max((cluster.id for cluster in result.clusters), default=0))
+    counts = Counter[int]()
+    for cluster, reports in enumerate(np.bincount(noisy.clusters).tolist()):
+        counts[group_of(cluster, minima) if result.groups else cluster] += reports
     statement = Statement(
         format=1,
         learner=None if keys is None else keys.peer_id.hex(),
@@ -97,10 +101,10 @@ def state(facts: str, *, result: Result, config: Config, noisy: Noisy, basis: Ba
                 delta=cluster.delta,
                 epsilon=cluster.epsilon,
                 local_epsilon=cluster.local_epsilon,
-                reports=int(counts[cluster.id]),
+                reports=counts[cluster.id],
                 roster=digests.get(cluster.id),
             )
-            for cluster in result.clusters
+            for cluster in result.groups or result.clusters
         ],
         views=result.views,
         facts=facts,

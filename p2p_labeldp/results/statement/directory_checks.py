@@ -14,7 +14,9 @@ from typing import Any
 from p2p_labeldp.config import written
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
+from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.statement import event_summary as happened
@@ -76,6 +78,8 @@ def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
     yield _reports(statement, kept.facts)
     yield _outcomes(statement, kept.facts)
     yield _noisy(kept)
+    if statement.mechanism.kind == central.MASKED_COUNTS:
+        yield _sums(statement, kept)
     yield _secrecy(statement, kept.facts)
 
 
@@ -102,7 +106,7 @@ def _result(statement: Statement, result: Result) -> Check:
     shared = ("id", "size", "flip_probability", "epsilon", "delta", "local_epsilon")
     ours, theirs = (
         [[getattr(cluster, field) for field in shared] for cluster in clusters]
-        for clusters in (statement.clusters, result.clusters)
+        for clusters in (statement.clusters, result.groups if statement.has_groups else result.clusters)
     )
     if ours != theirs:
         differing.append("clusters")
@@ -124,7 +128,7 @@ def _rosters(statement: Statement, facts: Happened) -> Check:
         return failed(name, "the events have rosters of other clusters than stated")
     for cluster in statement.clusters:
         fact, members = facts.signed[cluster.id], facts.listed[cluster.id]
-        stated = cluster.size, cluster.flip_probability, cluster.delta, cluster.holding_minimum
+        stated = cluster.size, statement.signed_flip(cluster), cluster.delta, cluster.holding_minimum
         if stated != (fact.size, fact.flip_probability, fact.delta, fact.holding_minimum):
             return failed(name, f"cluster {cluster.id}: the roster in the events is not the stated one")
         if len(members) != cluster.size or len(set(members)) != cluster.size:
@@ -141,7 +145,7 @@ def _reports(statement: Statement, facts: Happened) -> Check:
     name = "reports"
     if facts.twice:
         return failed(name, f"the events have {facts.twice[0]} twice")
-    counted = Counter(cluster for cluster, _ in facts.accepted.values())
+    counted = Counter(statement.roster_of(cluster) for cluster, _ in facts.accepted.values())
     for cluster in statement.clusters:
         if counted[cluster.id] != cluster.reports or cluster.reports > cluster.size:
             text = (
@@ -154,7 +158,7 @@ def _reports(statement: Statement, facts: Happened) -> Check:
     for peer, (cluster_id, label) in facts.accepted.items():
         if label not in range(statement.num_classes):
             return failed(name, f"a report has label {label}, but there are {statement.num_classes} classes")
-        if statement.engine is not Engine.POPULATION and listed.get(peer) != cluster_id:
+        if statement.engine is not Engine.POPULATION and listed.get(peer) != statement.roster_of(cluster_id):
             return failed(name, f"a peer outside the roster of cluster {cluster_id} has a report in it")
     return passed(name, f"{statement.reports}, at most one from each member")
 
@@ -182,10 +186,35 @@ def _noisy(kept: Kept) -> Check:
     return passed("noisy.csv", "has the clusters and labels of the events; features cannot be checked")
 
 
+def _sums(statement: Statement, kept: Kept) -> Check:
+    """Checks that masked counts have enough members, and that the saved labels follow from the counts alone."""
+    name, counted, result = "sums", sorted(kept.facts.counted, key=lambda one: one.cluster), kept.result
+    for group in statement.clusters:
+        if 0 < group.reports < (group.holding_minimum or 0):
+            return failed(
+                name, f"group {group.id}: {group.reports} summed, but its noise needs {group.holding_minimum}"
+            )
+    labels: dict[int, list[int]] = {}
+    for cluster, label in kept.reports:
+        labels.setdefault(cluster, []).append(label)
+    if [(one.cluster, one.members) for one in counted] != sorted((i, len(found)) for i, found in labels.items()):
+        return failed(name, "the counted members are not those of the reports")
+    try:
+        clusters = masked_rounds.of_clusters(result.groups, counted) if statement.has_groups else result.clusters
+        drawn = {one.cluster: drawn_labels(one.counts, size=one.members, cluster=one.cluster) for one in counted}
+    except (LookupError, ValueError, ArithmeticError):
+        return failed(name, "the events have impossible counts")
+    if (result.sums, result.clusters) != ([list(one.counts) for one in counted], clusters):
+        return failed(name, "result.json has other counts or clusters than the events")
+    if {i: sorted(found) for i, found in drawn.items()} != {i: sorted(found) for i, found in labels.items()}:
+        return failed(name, "the labels in noisy.csv are not those drawn from the noisy counts")
+    return passed(name, f"{number_of(len(counted), 'cluster')} counted by enough members; the labels follow from them")
+
+
 def _secrecy(statement: Statement, facts: Happened) -> Check:
     name = "who asked whom"
     if statement.mechanism.kind != central.RESAMPLING:
-        if facts.asks:
+        if facts.asks and not statement.has_groups:  # members of a group gossip, which counts as such an event
             return failed(name, "is in the events, but this mechanism has no label requests")
         return passed(name, "this mechanism has no label requests")
     if statement.seed is not None:

@@ -12,6 +12,7 @@ from p2p_labeldp.events import (
     Accepted,
     Answered,
     Asked,
+    Counted,
     Ended,
     Exchanged,
     Fact,
@@ -38,6 +39,7 @@ class Happened:
         outcomes: Number of peers by outcome.
         ids: First digits of the ids of peers that have another name in the events, in hex.
         asks: Number of events that reveal who requested a label from whom.
+        counted: Noisy counts of masked sums.
     """
 
     digest: str = ""
@@ -48,6 +50,7 @@ class Happened:
     outcomes: Counter[str] = field(default_factory=Counter)
     ids: dict[Name, str] = field(default_factory=dict)
     asks: int = 0
+    counted: list[Counted] = field(default_factory=list)
 
 
 def read(lines: Iterable[bytes]) -> Happened:
@@ -76,6 +79,8 @@ def read(lines: Iterable[bytes]) -> Happened:
                 if fact.peer in happened.accepted:
                     happened.twice.append(f"a report of peer {fact.peer}")
                 happened.accepted[fact.peer] = fact.cluster, fact.label
+            case Counted():
+                happened.counted.append(fact)
             case Ended():
                 if fact.peer in ended:
                     happened.twice.append(f"the end of peer {fact.peer}")

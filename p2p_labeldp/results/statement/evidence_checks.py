@@ -111,6 +111,11 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
     for name in ("target_epsilon", "flip_probability", "tolerated_loss"):
         if getattr(terms, name) != getattr(mechanism, name):
             raise Refused(f"its {name} is {getattr(terms, name)}, not as stated")
+    share = None if terms.masking is None else terms.masking.colluding_share
+    if share != (mechanism.colluding_share if statement.has_groups else None):
+        raise Refused("it has another mechanism or colluding_share than stated")
+    if terms.masking is not None and mechanism.one_group not in (None, terms.masking.one_group):
+        raise Refused(f"its one_group is {terms.masking.one_group}, not as stated")
     if len(terms.classes) != statement.num_classes:
         raise Refused(f"it has {len(terms.classes)} classes, not {statement.num_classes}")
     if terms.study != (statement.engine is not Engine.DEPLOYMENT):
@@ -132,7 +137,7 @@ def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManife
         signed = len(roster.members), terms.flip_probability, terms.delta, terms.holding_minimum, roster.digest.hex()
         if signed != (
             cluster.size,
-            cluster.flip_probability,
+            statement.signed_flip(cluster),
             cluster.delta,
             cluster.holding_minimum,
             cluster.roster,
@@ -178,7 +183,7 @@ def _check_receipts(
             raise Refused(f"peer {name}: signed by {signer.hex()[:16]}, not by the learner")
         if content.round_id.hex() != statement.round:
             raise Refused(f"peer {name}: belongs to another round")
-        if cluster != happened.accepted[name][0] or content.roster != found[cluster].digest:
+        if cluster != statement.roster_of(happened.accepted[name][0]) or content.roster != found[cluster].digest:
             raise Refused(f"peer {name}: belongs to another roster")
         if content.reporter != member:
             raise Refused(f"peer {name}: belongs to another peer")
@@ -202,7 +207,9 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
         return failed(name, cause(exc))
     proviso = ", if the cluster was as large as stated" if alone else ""
     local, learner = f"{cluster.local_epsilon:.6g}", f"{cluster.epsilon:.6g} at {cluster.delta:.3g}"
-    where = f"in cluster {cluster.id} of {cluster.size}, flipped with {cluster.flip_probability:g}"
+    where = f"in the masked sum of group {cluster.id} of {cluster.size}"
+    if cluster.flip_probability is not None:
+        where = f"in cluster {cluster.id} of {cluster.size}, flipped with {cluster.flip_probability:g}"
     return passed(
         name,
         f"counted, {where}: epsilon {learner} against this learner alone{proviso}; local epsilon {local}",
@@ -226,4 +233,6 @@ def _own_cluster(statement: Statement, own: KeptReceipt) -> StatedCluster:
         raise Refused("is not among the receipts of the statement")
     if own.flips.get(content.roster.hex()) != cluster.flip_probability:
         raise Refused("the label was flipped with another probability than stated")
+    if own.sums.get(content.roster.hex()) != (statement.mechanism.target_epsilon if statement.has_groups else None):
+        raise Refused("the label was summed with another epsilon than stated")
     return cluster

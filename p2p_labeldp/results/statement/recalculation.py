@@ -15,8 +15,10 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.labels import MAX_CLASSES
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.network.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.ordered_views import ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
@@ -43,12 +45,14 @@ def checks(statement: Statement) -> Iterator[Check]:
         yield _deltas(statement)
         yield _holding_minima(statement, terms)
         yield _flips(statement, terms)
+    elif statement.has_groups:
+        yield _holding_minima(statement, terms)
     try:
         clusters, views = _calculated(statement, terms)
     except (LabelDPError, ValueError, ArithmeticError) as exc:
         yield failed("epsilons", f"cannot be calculated from the stated values: {exc}")
         return
-    yield _epsilons(statement, clusters, terms, sized=peer_made)
+    yield _epsilons(statement, clusters, terms, sized=peer_made or statement.has_groups)
     yield _views(statement, views)
 
 
@@ -70,7 +74,7 @@ def _check_ranges(statement: Statement) -> None:
     if not 2 <= statement.num_classes <= MAX_CLASSES:
         raise ConfigurationError(f"{statement.num_classes} stated; 2 to {MAX_CLASSES} are allowed", field="num_classes")
     if statement.engine is not Engine.POPULATION:
-        if statement.mechanism.kind != central.RESAMPLING:
+        if statement.mechanism.kind not in central.RUN_BY_PEERS:
             raise ConfigurationError(f"{statement.mechanism.kind} needs the population engine", field="mechanism.kind")
         if statement.exchange == PERMUTE:
             raise ConfigurationError(f"{PERMUTE} needs the population engine", field="exchange")
@@ -116,6 +120,9 @@ def _calculated(statement: Statement, terms: Config) -> tuple[list[ClusterResult
     classes = statement.num_classes
     if statement.mechanism.kind != central.RESAMPLING:
         mechanism = central.mechanism_of(terms, classes)
+        if statement.has_groups:
+            assert isinstance(mechanism, MaskedCounts)
+            return masked_rounds.of_rosters(mechanism, {group.id: group.size for group in statement.clusters})
         sizes = [cluster.size for cluster in statement.clusters]
         return central.of_clusters(mechanism, sizes), central.of_views(mechanism, sizes)
     rosters = [_roster(cluster, terms) for cluster in statement.clusters]

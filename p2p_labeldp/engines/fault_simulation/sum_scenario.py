@@ -1,0 +1,118 @@
+"""A scenario in which peers add up masked counts, and the invariants of such a round."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from dataclasses import replace
+
+import msgspec
+
+from p2p_labeldp.engines.fault_simulation import scenario
+from p2p_labeldp.engines.fault_simulation.faults import LEARNER, Crash
+from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioRun
+from p2p_labeldp.events import Ended, Outcome
+from p2p_labeldp.network.peer_setup import Party
+from p2p_labeldp.protocol.manifest import Masking
+from p2p_labeldp.protocol.messages import Answer, AnyMessage, Confirmations, Deal, Dealers, Report, Summands
+from p2p_labeldp.protocol.stored_events import Summed
+from p2p_labeldp.protocol.summing import counts
+from p2p_labeldp.protocol.summing.collector import SumCollector
+from p2p_labeldp.randomness import ShareWords
+
+CRASHES_AT = {
+    **dict.fromkeys(("TimedBy", "AskedFor", "AnsweredWith", "HeldBox"), "TookList"),
+    **dict.fromkeys(("Flipped", "Ready", "Cleared"), "Summed"),
+    "Heard": "Replied",
+    "Closed": "StepEnded",
+}
+"""Events of masked sums at which parties crash, in place of those that a scenario of resampling has drawn."""
+
+
+def draw(seed: int, preset: str) -> Scenario:
+    """Returns the peers and faults that this seed has for resampling, in a round of masked counts."""
+    drawn = scenario.draw(seed, preset)
+    terms = msgspec.structs.replace(
+        drawn.study.terms,
+        flip_probability=None,
+        target_epsilon=1.0,
+        tolerated_loss=min(drawn.study.terms.tolerated_loss, 0.25),
+        masking=Masking(colluding_share=0.1, one_group=seed % 4 < 2),
+    )
+    faults = tuple(
+        msgspec.structs.replace(one, about=CRASHES_AT.get(one.about, one.about)) if isinstance(one, Crash) else one
+        for one in drawn.faults
+    )
+    return replace(drawn, study=replace(drawn.study, terms=terms), faults=faults)
+
+
+class SumScenarioRun(ScenarioRun):
+    """Simulates a scenario of masked counts."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        super().__init__(scenario)
+        self._once: dict[str, set[AnyMessage]] = defaultdict(
+            set
+        )  # messages that must be the same whenever they are sent
+        self._broken: list[str] = []
+
+    def _party(self, party: int, life: int) -> Party:
+        """A restarted peer derives its masks again from the secret in its key file."""
+        return replace(super()._party(party, life), coins=self.cast.specs[party].coins())
+
+    def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
+        """Records the learner's lists."""
+        self.overheard.append((to, message))
+        if self._parties[party] == LEARNER and isinstance(message, Dealers | Summands):
+            self._once[f"{type(message).__name__} for peer {self._name(to)}"].add(message)
+
+    def replied(self, party: bytes, to: bytes, message: AnyMessage, reply: AnyMessage, now: float) -> None:
+        """Records what honest members release."""
+        peer = self._parties[party]
+        if peer in self._malicious or not isinstance(reply, Deal | Report | Confirmations | Answer):
+            return
+        self._once[f"{type(reply).__name__} of peer {peer}"].add(reply)
+        if isinstance(reply, Answer) or self._parties[to] != LEARNER:
+            self._broken.append(f"peer {peer} sent {type(reply).__name__} to {self._name(to)}")
+        if isinstance(reply, Report) and not any(isinstance(one, Summed) and one.peer == peer for one in self._facts):
+            self._broken.append(f"peer {peer} sent its vector before its label was spent")
+
+    def _judged(self) -> tuple[int, list[str], list[tuple[int, int]]]:
+        learner = self._final_learner()
+        assert isinstance(learner, SumCollector)
+        return len(learner.reports), [*self._broken, *self._wrong_ends(learner), *self._wrong_sums(learner)], []
+
+    def _wrong_ends(self, learner: SumCollector) -> Iterator[str]:
+        yield from (f"two different messages: {what}" for what, sent in self._once.items() if len(sent) > 1)
+        summed = {report.ordinal for report in learner.reports.values()}
+        for fact in self._facts:
+            if isinstance(fact, Ended) and fact.outcome is Outcome.REPORTED and fact.peer not in summed:
+                yield f"peer {fact.peer} has a receipt, but is in no sum"
+        for party, machine in self._machines.items():
+            if self.network.alive(self._ids[party]) and not machine.over:
+                yield f"party {party} never ended"
+
+    def _wrong_sums(self, learner: SumCollector) -> Iterator[str]:
+        """Adds up labels and noise of the summed members without masks."""
+        opened, mechanism = self.cast.opened, counts.mechanism_of(self.cast.opened)
+        for group, roster in learner.rosters.items():
+            summed = [learner.reports[member] for member in roster.members if member in learner.reports]
+            if not summed or group not in learner.ended:  # the learner can be gone after some of its reports
+                continue
+            terms = counts.terms_of(opened, roster=roster.digest, members=roster.members)
+            if len(summed) < terms.group.minimum:
+                yield f"group {group}: {len(summed)} members are summed, but the noise needs {terms.group.minimum}"
+            vectors = [
+                mechanism.vector(
+                    int(self.study.labels[one.ordinal]),
+                    row=counts.row_of(opened, one.features),
+                    length=terms.length,
+                    group=terms.group,
+                    words=ShareWords(self.study.seed, first=one.ordinal),
+                )
+                for one in summed
+            ]
+            for cluster, size in Counter(one.cluster for one in summed).items():
+                ones = sum(int(vector[counts.clusters_of(opened, group).index(cluster)]) for vector in vectors)
+                if learner.counted[cluster].counts != (size - ones, ones):
+                    yield f"cluster {cluster}: the counts are not those of the summed members"

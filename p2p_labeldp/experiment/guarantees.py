@@ -1,0 +1,38 @@
+"""The guarantees in a run's result, for any mechanism and engine."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TypedDict
+
+from p2p_labeldp.events import Counted
+from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.network.round_outcome import CollectedRoster
+from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
+from p2p_labeldp.results.result import ClusterResult, ViewResult
+
+
+class Guarantees(TypedDict):
+    """The fields of ``Result`` with these names."""
+
+    clusters: list[ClusterResult]
+    views: list[ViewResult]
+    groups: list[ClusterResult]
+    sums: list[list[int]]
+
+
+def guarantees_of(prepared: Prepared, rosters: Sequence[CollectedRoster], counted: Sequence[Counted]) -> Guarantees:
+    """Returns the guarantees of a round with these rosters, and its noisy counts if it has any."""
+    mechanism, config, classes = prepared.mechanism, prepared.config, len(prepared.split.label_space)
+    groups: list[ClusterResult] = []
+    if mechanism is None:
+        clusters = round_guarantees.of_clusters(rosters, config, classes)
+        views = round_guarantees.of_views(rosters, clusters, config, classes)
+    elif isinstance(mechanism, MaskedCounts) and prepared.engine != "population":
+        groups, views = masked_rounds.of_rosters(mechanism, {roster.cluster: roster.size for roster in rosters})
+        clusters = masked_rounds.of_clusters(groups, counted)
+    else:
+        clusters = central_mechanisms.of_clusters(mechanism, prepared.sizes.tolist())
+        views = central_mechanisms.of_views(mechanism, prepared.sizes.tolist())
+    return Guarantees(clusters=clusters, views=views, groups=groups, sums=[list(one.counts) for one in counted])

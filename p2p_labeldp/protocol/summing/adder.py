@@ -1,0 +1,176 @@
+"""The learner's four steps in a masked sum: what it sends to each member, and how it removes the masks."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+
+import msgspec
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.crypto import pair_masks, secret_sharing
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.crypto.pair_masks import NUMBER_BYTES, TAG_BYTES, PairKey
+from p2p_labeldp.crypto.sealing import check_public
+from p2p_labeldp.crypto.secret_sharing import SHARE_BYTES
+from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.events import Reason
+from p2p_labeldp.protocol.messages import (
+    DIGEST_BYTES,
+    Confirmations,
+    Deal,
+    Dealers,
+    GetDeal,
+    Message,
+    Report,
+    Shares,
+    Summands,
+)
+from p2p_labeldp.protocol.report import check_features
+from p2p_labeldp.protocol.summing import lists
+from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MaskedVector, MemberList, SumTerms, piece
+from p2p_labeldp.protocol.wire import decode_payload
+
+_decoder = msgspec.msgpack.Decoder(MaskedVector)
+
+
+class Step(IntEnum):
+    """Step of a sum. The package's docstring explains each one. Each leads to the next, or to the end."""
+
+    DEALING = 0
+    MASKING = 1
+    CONFIRMING = 2
+    OPENING = 3
+    ENDED = 4
+
+
+class Adder:
+    """The learner in one sum. At its end there is a ``total``, or the reason of its ``failure``.
+
+    Args:
+        terms: Parameters of the sum.
+        keys: Sign the lists.
+        round_keys: Open vectors and shares.
+        dimension: Number of features that come with a vector.
+    """
+
+    def __init__(self, terms: SumTerms, *, keys: KeyRing, round_keys: KeyRing, dimension: int = 0) -> None:
+        self.terms = terms
+        self.step = Step.DEALING
+        self.waiting = set(range(terms.group.size))  # members whose reply in this step is missing
+        self.reports: dict[int, Report] = {}  # of the summed members
+        self.features: dict[int, tuple[float, ...]] = {}
+        self.total: npt.NDArray[np.int64] | None = None
+        self.failure: Reason | None = None
+        self._keys, self._round_keys, self._dimension = keys, round_keys, dimension
+        self._masked = np.zeros(terms.length, dtype=np.uint32)
+        self._deals: dict[int, Deal] = {}
+        self._tags: dict[int, bytes] = {}
+        self._shares: dict[int, bytes] = {}
+        self._dealers = self._summed = b""  # the signed lists
+
+    def request(self, place: int) -> Message:
+        """Returns this step's request to a member."""
+        match self.step:
+            case Step.DEALING:
+                return GetDeal(self.terms.roster)
+            case Step.MASKING:
+                boxes = (piece(deal.boxes, place, BOX_BYTES) for deal in self._deals.values())
+                return Dealers(self._dealers, b"".join(boxes))
+            case Step.CONFIRMING:
+                return Summands(self._summed)
+            case _:
+                index, none = list(self.reports).index(place), bytes(TAG_BYTES)
+                tags = (piece(self._tags.get(one, b""), index, TAG_BYTES) or none for one in self.reports)
+                return Confirmations(b"".join(tags))
+
+    def take(self, place: int, reply: Message) -> None:
+        """Takes the reply of a member that this step is waiting for.
+
+        Raises:
+            RemoteProtocolError: The reply is invalid. The member then counts as missing.
+        """
+        self.waiting.remove(place)
+        match reply:
+            case Deal() if self.step is Step.DEALING:
+                lists.check_length(reply.boxes, size=BOX_BYTES, count=self.terms.group.size)
+                lists.check_length(reply.share_digests, size=DIGEST_BYTES, count=2 * self.terms.group.size)
+                check_public(reply.mask_key)
+                self._deals[place] = reply
+            case Report() if self.step is Step.MASKING:
+                self._take_vector(place, reply)
+            case Confirmations() if self.step is Step.CONFIRMING:
+                lists.check_length(reply.tags, size=TAG_BYTES, count=len(self.reports))
+                self._tags[place] = reply.tags
+            case Shares() if self.step is Step.OPENING:
+                self._take_shares(place, reply)
+            case _:
+                raise MalformedMessage(f"{type(reply).__name__} while {self.step.name.lower()}")
+
+    def end_step(self) -> None:
+        """Goes on with the members that have replied, or fails if they are too few."""
+        group = self.terms.group
+        replied, needed, failure = (
+            (set(self._deals), group.minimum, Reason.TOO_FEW_DEALT),
+            (set(self.reports), group.minimum, Reason.TOO_FEW_SUMMED),
+            (set(self._tags), group.quorum, Reason.NOT_CONFIRMED),
+            (set(self._shares), group.quorum, Reason.NOT_CONFIRMED),
+        )[self.step]
+        if len(replied) < needed:
+            self.step, self.waiting, self.failure = Step.ENDED, set(), failure
+            return
+        self.step, self.waiting = Step(self.step + 1), replied
+        if self.step is Step.MASKING:
+            self._deals = dict(sorted(self._deals.items()))
+            mask_keys = tuple(deal.mask_key for deal in self._deals.values())
+            listed = MemberList(self.terms.roster, tuple(self._deals), mask_keys)
+            self._dealers = lists.sign_list(lists.DEALERS, listed, self._keys)
+        elif self.step is Step.CONFIRMING:
+            self.reports = dict(sorted(self.reports.items()))
+            listed = MemberList(lists.digest(self._dealers), tuple(self.reports))
+            self._summed = lists.sign_list(lists.SUMMED, listed, self._keys)
+        elif self.step is Step.ENDED:
+            self.waiting = set()
+            try:
+                self.total = self._unmasked()
+            except MalformedMessage:
+                self.failure = Reason.BAD_SUM
+
+    def _take_vector(self, place: int, report: Report) -> None:
+        if (report.round_id, report.roster) != (self.terms.round_id, self.terms.roster):
+            raise MalformedMessage("the vector is for another round or roster")
+        content = decode_payload(self._open("vector", place, report.sealed), _decoder)
+        check_features(content.features, self._dimension)
+        lists.check_length(content.numbers, size=NUMBER_BYTES, count=self.terms.length)
+        self._masked += np.frombuffer(content.numbers, dtype="<u4")
+        self.reports[place], self.features[place] = report, content.features
+
+    def _take_shares(self, place: int, reply: Shares) -> None:
+        shares = self._open("opened shares", place, reply.sealed)
+        lists.check_length(shares, size=SHARE_BYTES, count=len(self._deals))
+        for index, (dealer, deal) in enumerate(self._deals.items()):
+            at = (SEED if dealer in self.reports else MASK_KEY) * self.terms.group.size + place
+            if lists.digest(piece(shares, index, SHARE_BYTES)) != piece(deal.share_digests, at, DIGEST_BYTES):
+                name = self.terms.members[dealer].hex()[:16]
+                raise MalformedMessage(f"its share of member {name} does not have the digest that this member stated")
+        self._shares[place] = shares
+        if len(self._shares) == self.terms.group.quorum:
+            self.waiting.clear()
+
+    def _unmasked(self) -> npt.NDArray[np.int64]:
+        """Subtracts the own masks of summed members, and adds the pair masks that missing dealers would have added."""
+        total, terms = self._masked.copy(), self.terms
+        summed = {place: self._deals[place].mask_key for place in self.reports}
+        for index, (dealer, deal) in enumerate(self._deals.items()):
+            shares = {holder + 1: piece(held, index, SHARE_BYTES) for holder, held in self._shares.items()}
+            secret = secret_sharing.join(shares)
+            if dealer in summed and lists.digest(secret) == deal.seed_digest:
+                total -= terms.own_mask(secret)
+            elif dealer not in summed and (key := PairKey(secret)).public == deal.mask_key:
+                total += terms.pair_masks(dealer, key, summed, dealers=lists.digest(self._dealers))
+            else:
+                raise MalformedMessage("a member dealt shares of another secret than it stated")
+        return pair_masks.signed(total)
+
+    def _open(self, purpose: str, place: int, sealed: bytes) -> bytes:
+        return self._round_keys.open(sealed, info=self.terms.info(purpose, self.terms.members[place]))

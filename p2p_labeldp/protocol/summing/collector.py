@@ -1,0 +1,187 @@
+"""State machine of the learner in a round of masked counts.
+
+It finds the peers and signs rosters like any learner, one for each group. Then it runs the sum of each group. The
+deadlines of the manifest are the latest ends of the steps:
+
+    dealing: exchange    masking: halfway from exchange to closing    confirming: closing    opening: report
+
+At the end each summed member has an accepted report and gets a receipt. The label in this report is drawn from the
+noisy counts of its cluster, so that any model can be trained.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
+from p2p_labeldp.events import Counted, Fact, Reason, Rejected, SumEnded
+from p2p_labeldp.mechanisms.masked_counts import drawn_labels
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.gossip.directory import address_of
+from p2p_labeldp.protocol.learner import early_endings
+from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
+from p2p_labeldp.protocol.manifest import OpenedManifest
+from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, Message, NoSum, Receipt, Refusal, Report
+from p2p_labeldp.protocol.report import OpenedReport
+from p2p_labeldp.protocol.stored_events import Heard, Replied, SignedRoster, StepEnded
+from p2p_labeldp.protocol.summing import counts
+from p2p_labeldp.protocol.summing.adder import Adder
+from p2p_labeldp.protocol.summing.group_sum import GroupSum
+
+ALARM = "sums"
+TICK_PERIODS = 0.5  # until a member that was not ready, or did not reply, is asked again
+NOTICE_PERIODS = 2  # that the learner waits for the reply to a receipt
+
+
+def collector_for(opened: OpenedManifest) -> type[Collector]:
+    """Returns the class of the learner's state machine for the mechanism of a round."""
+    return Collector if opened.manifest.masking is None else SumCollector
+
+
+class SumCollector(Collector):
+    """The learner in one round of masked counts.
+
+    Args:
+        brought: The arguments of ``Collector``.
+    """
+
+    def __init__(self, **brought: Any) -> None:
+        super().__init__(**brought)
+        self.counted: dict[int, Counted] = {}  # by cluster
+        self.ended: dict[int, SumEnded] = {}  # by group
+        self._sums: dict[int, GroupSum] = {}  # in progress
+        self._addresses: dict[bytes, Address] = {}
+        self._untold: list[bytes] = []  # members that do not know yet how their sum ended
+        self._handlers |= {ALARM: self._on_tick, early_endings.TIMETABLE_ALARM: self._on_rosters_delivered}
+
+    @property
+    def complete(self) -> bool:
+        """Whether all sums have ended."""
+        return self.state is not CollectorState.GATHERING and len(self.ended) == len(self.rosters)
+
+    def start(self, now: float) -> None:
+        """Opens the round, or resumes it after a restart."""
+        super().start(now)
+        if self.state is not CollectorState.GATHERING:
+            self.set_alarm(ALARM, now)
+
+    def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
+        """Replies to a message. A restarted member requests the manifest again, perhaps from a new address."""
+        if isinstance(message, Report):
+            return Refusal("not_in_a_sum")
+        if isinstance(message, GetManifest) and sender in self._cluster_of:
+            self._addresses[sender] = Address(sender, message.host, message.port)
+        return super().receive(message, sender, now)
+
+    def retell(self, log: Iterable[Fact]) -> Iterator[Fact]:
+        """Returns the public events before the last restart, those of the sums included."""
+        known = list(log)
+        yield from super().retell(known)
+        yield from (fact for fact in known if isinstance(fact, Counted | SumEnded))
+
+    def _recall(self, fact: Fact) -> None:
+        super()._recall(fact)
+        match fact:
+            case Heard():
+                self._addresses |= {address[0]: Address(*address) for address in fact.addresses}
+            case Replied() | StepEnded():
+                self._sums[fact.group].recall(fact)
+            case Counted():
+                self.counted[fact.cluster] = fact
+            case SumEnded():
+                self.ended[fact.group] = fact
+                self._sums.pop(fact.group, None)
+                self._untold += self.rosters[fact.group].members
+
+    def _keep(self, fact: Fact) -> None:
+        self.persist(fact)
+        self._recall(fact)
+
+    def _closed(self, at: float) -> None:
+        super()._closed(at)
+        self._sums.clear()  # they have the round's key
+
+    def _on_join_deadline(self, now: float) -> None:
+        members = [address_of(entry) for group in self._census for entry in self._census.members(group)]
+        self._keep(Heard(peer=self.name, at=now, addresses=tuple((one.peer_id, one.host, one.port) for one in members)))
+        super()._on_join_deadline(now)
+        self.set_alarm(ALARM, max(now, self._deadlines.join))
+
+    def _on_rosters_delivered(self, now: float) -> None:
+        """Sums need no timetable: each step ends when its replies are there."""
+        self.set_alarm(ALARM, now)
+
+    def _enter(self, signed: SignedRoster) -> None:
+        super()._enter(signed)
+        group, roster, ends = signed.cluster, self.rosters[signed.cluster], self._deadlines
+        try:
+            terms = counts.terms_of(self.opened, roster=roster.digest, members=roster.members)
+        except (ClusterTooSmall, ConfigurationError) as exc:  # its members do not accept the roster
+            self.observe(Rejected(peer=self.name, about=f"group {group}: {exc}"))
+            return
+        assert self._round_keys is not None
+        self._sums[group] = GroupSum(
+            Adder(terms, keys=self._keys, round_keys=self._round_keys, dimension=self.opened.clustering.dimension),
+            machine=self,
+            group=group,
+            addresses=self._addresses,
+            deadlines=(ends.exchange, (ends.exchange + ends.closing) / 2, ends.closing, ends.report),
+            ended=partial(self._on_sum, group),
+        )
+
+    def _on_tick(self, now: float) -> None:
+        for group in self.rosters:
+            if group in self._sums:
+                self._sums[group].tick(now)
+            elif group not in self.ended:
+                small = len(self.rosters[group].members) < self.opened.manifest.minimum_size
+                failure = Reason.CLUSTER_TOO_SMALL if small else Reason.POLICY
+                self._keep(SumEnded(peer=self.name, at=now, group=group, failure=failure))
+        untold, self._untold = self._untold, []
+        for member in untold:
+            self._notify(member, now)
+        self.set_alarm(ALARM, now + TICK_PERIODS * self._period)
+
+    def _on_sum(self, group: int, now: float) -> None:
+        adder = self._sums[group].adder
+        failure = adder.failure or self._count(group, adder, now)
+        self._keep(SumEnded(peer=self.name, at=now, group=group, failure=failure))
+        self.hasten_alarm(ALARM, now)
+
+    def _count(self, group: int, adder: Adder, now: float) -> Reason | None:
+        """Stores counts and reports, except those that it stored before a restart. Returns why if it cannot."""
+        assert adder.total is not None
+        mechanism, clusters = counts.mechanism_of(self.opened), counts.clusters_of(self.opened, group)
+        places: list[list[int]] = [[] for _ in clusters]
+        try:
+            for place in adder.reports:
+                places[counts.row_of(self.opened, adder.features[place])].append(place)
+        except ConfigurationError:  # features that no honest member has
+            return Reason.BAD_SUM
+        sizes = np.array([len(members) for members in places])
+        noisy = mechanism.counts(adder.total, sizes)
+        if not mechanism.is_plausible(noisy, sizes, adder.terms.group):
+            return Reason.BAD_SUM
+        for cluster, members, row in zip(clusters, places, noisy.tolist(), strict=True):
+            if members and cluster not in self.counted:
+                self._keep(Counted(peer=self.name, at=now, cluster=cluster, members=len(members), counts=tuple(row)))
+            for place, label in zip(members, drawn_labels(row, size=len(members), cluster=cluster), strict=True):
+                if (member := adder.terms.members[place]) not in self.reports:
+                    content = OpenedReport(features=adder.features[place], label=label)
+                    self._accept(adder.reports[place], content, sender=member, cluster=cluster, now=now)
+        return None
+
+    def _notify(self, member: bytes, now: float) -> None:
+        """Sends a member its receipt, or the reason why it gets none."""
+        failure = self.ended[self._cluster_of[member]].failure or Reason.NOT_SUMMED
+        notice = Receipt(self.receipt_of(member)) if member in self.reports else NoSum(failure)
+
+        def heard(reply: AnyMessage | None, _reason: str, _now: float) -> None:
+            if reply is None or (isinstance(reply, Refusal) and reply.retry):
+                self._untold.append(member)
+
+        self.send(self._addresses[member], notice, heard, now, now + max(1.0, NOTICE_PERIODS * self._period))

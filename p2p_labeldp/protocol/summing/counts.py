@@ -1,0 +1,62 @@
+"""What a round of masked counts adds up, from its manifest and a roster."""
+
+from __future__ import annotations
+
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.protocol.manifest import OpenedManifest
+from p2p_labeldp.protocol.summing.lists import SumTerms
+
+MAX_NUMBERS = 1 << 16  # of a vector: 256 KiB, which fit a message beside 60,000 features
+
+
+def mechanism_of(opened: OpenedManifest) -> MaskedCounts:
+    """Returns the mechanism of a round.
+
+    Raises:
+        ConfigurationError: Its epsilon is out of range.
+    """
+    terms = opened.manifest
+    assert terms.masking is not None
+    assert terms.target_epsilon is not None
+    return MaskedCounts.calibrated(
+        num_classes=len(terms.classes),
+        epsilon=terms.target_epsilon,
+        tolerated_loss=terms.tolerated_loss,
+        colluding_share=terms.masking.colluding_share,
+        one_group=terms.masking.one_group,
+    )
+
+
+def clusters_of(opened: OpenedManifest, group: int) -> range:
+    """Returns the clusters whose counts a group adds up."""
+    return range(group, group + 1) if opened.counted is None else range(opened.counted.count)
+
+
+def row_of(opened: OpenedManifest, features: tuple[float, ...]) -> int:
+    """Returns which of its group's clusters a member belongs to, as an index."""
+    return 0 if opened.counted is None else int(opened.counted.assign(features)[0])
+
+
+def terms_of(opened: OpenedManifest, *, roster: bytes, members: tuple[bytes, ...]) -> SumTerms:
+    """Returns the parameters of a group's sum. They follow from the manifest and the number of members alone.
+
+    Raises:
+        ClusterTooSmall: The group has fewer members than the manifest's minimum.
+        ConfigurationError: Peers cannot run this sum.
+    """
+    if len(members) < opened.manifest.minimum_size:
+        raise ClusterTooSmall(f"{len(members)} members; the round needs {opened.manifest.minimum_size}")
+    mechanism = mechanism_of(opened)
+    length = len(clusters_of(opened, 0)) * mechanism.numbers
+    if length > MAX_NUMBERS:
+        raise ConfigurationError(f"{length} counts follow; a group adds up at most {MAX_NUMBERS}", field="clusters")
+    return SumTerms(
+        round_id=opened.round_id,
+        roster=roster,
+        members=members,
+        group=mechanism.group(len(members)).for_peers(),
+        length=length,
+        learner=opened.learner,
+        round_key=opened.manifest.round_key,
+    )

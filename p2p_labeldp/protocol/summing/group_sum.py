@@ -1,0 +1,112 @@
+"""Carries out the learner's steps for one group: sends requests, repeats them, and ends each step.
+
+A step ends when all members have replied, at the latest at its deadline. Replies and ends of steps are stored before
+the next request, so that a restarted learner signs the same lists.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from itertools import pairwise
+
+from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.events import Rejected
+from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.messages import AnyMessage, Refusal
+from p2p_labeldp.protocol.stored_events import Replied, StepEnded
+from p2p_labeldp.protocol.summing.adder import Adder, Step
+
+# Requests of one group that wait for a reply. Members of a local run share a few cores, and with hundreds of them at
+# work at once, each would need longer than a request may take.
+AT_ONCE = 48
+TRIES = 3  # requests without a reply that fit into the shortest step
+
+
+class GroupSum:
+    """One sum in progress. Its owner calls ``tick`` a few times in each step.
+
+    Args:
+        adder: The steps.
+        machine: State machine of the learner, for requests and events.
+        group: Number of the group, in stored events.
+        addresses: Current address of each member, by id.
+        deadlines: Latest end of each of the four steps.
+        ended: Called with ``now`` when the adder has its total or has failed.
+    """
+
+    def __init__(
+        self,
+        adder: Adder,
+        *,
+        machine: Machine,
+        group: int,
+        addresses: Mapping[bytes, Address],
+        deadlines: Sequence[float],
+        ended: Callable[[float], None],
+    ) -> None:
+        self.adder = adder
+        self._machine = machine
+        self._group = group
+        self._addresses = addresses
+        self._deadlines = deadlines
+        self._ended = ended
+        self._patience = min(b - a for a, b in pairwise(deadlines)) / TRIES
+        self._queue: list[int] = []  # members to ask, the next one first
+        self._asked: set[int] = set()  # members with a pending request
+
+    def recall(self, fact: Replied | StepEnded) -> None:
+        """Repeats a stored event after a restart."""
+        if isinstance(fact, Replied):
+            self.adder.take(fact.place, wire.decode(fact.reply))
+        else:
+            self.adder.end_step()
+
+    def tick(self, now: float) -> None:
+        """Ends the step if it is over, and asks the members whose reply is missing."""
+        adder = self.adder
+        if adder.step is not Step.ENDED and (not adder.waiting or now >= self._deadlines[adder.step]):
+            self._machine.persist(StepEnded(peer=self._machine.name, at=now, group=self._group))
+            adder.end_step()
+            self._queue, self._asked = [], set()
+        if adder.step is Step.ENDED:
+            self._ended(now)
+        else:
+            self._queue += sorted(adder.waiting.difference(self._asked, self._queue))
+            self._ask_next(now)
+
+    def _ask_next(self, now: float) -> None:
+        while self._queue and len(self._asked) < AT_ONCE:
+            self._ask(self._queue.pop(0), now)
+
+    def _ask(self, place: int, now: float) -> None:
+        adder, step = self.adder, self.adder.step
+
+        def heard(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            if adder.step is not step or self._machine.over:
+                return
+            self._asked.remove(place)
+            if reply is not None and not (isinstance(reply, Refusal) and reply.retry):
+                self._take(place, reply, now)
+            if adder.waiting:
+                self._ask_next(now)
+            else:
+                self.tick(now)
+
+        self._asked.add(place)
+        to = self._addresses[adder.terms.members[place]]
+        self._machine.send(to, adder.request(place), heard, now, now + self._patience)
+
+    def _take(self, place: int, reply: AnyMessage, now: float) -> None:
+        machine = self._machine
+        try:
+            self.adder.take(place, reply)
+        except ProtocolError as exc:
+            why = reply.reason if isinstance(reply, Refusal) else getattr(exc, "detail", "") or exc
+            about = f"member {self.adder.terms.members[place].hex()[:16]} counts as missing: {why}"
+            machine.observe(Rejected(peer=machine.name, at=now, about=about))
+        else:
+            machine.persist(
+                Replied(peer=machine.name, at=now, group=self._group, place=place, reply=wire.encode(reply))
+            )

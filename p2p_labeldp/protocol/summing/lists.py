@@ -1,0 +1,139 @@
+"""What members and learner of a masked sum must compute alike: signed lists of members, masks, and sizes.
+
+A member is named by its *place*, its index in the roster.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Annotated
+
+import msgspec
+import numpy as np
+from msgspec import Meta
+
+from p2p_labeldp.crypto import pair_masks
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.crypto.pair_masks import TAG_BYTES, PairKey, Vector
+from p2p_labeldp.crypto.sealing import box_info
+from p2p_labeldp.crypto.secret_sharing import SHARE_BYTES
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, RosterMismatch
+from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group
+from p2p_labeldp.protocol.messages import Hash
+from p2p_labeldp.protocol.report import MAX_FEATURES
+from p2p_labeldp.protocol.wire import decode_payload
+
+DEALERS, SUMMED = "dealers", "summed"  # kinds of signed lists
+BOX_BYTES = 2 * SHARE_BYTES + TAG_BYTES
+SEED, MASK_KEY = 0, 1  # order of a dealer's two secrets, and of their shares
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SumTerms:
+    """Public parameters of one sum.
+
+    Args:
+        round_id: Id of the round.
+        roster: Digest of the group's roster.
+        members: Their ids, by place.
+        group: Minimum and quorum.
+        length: Numbers in a vector.
+        learner: Id of the learner.
+        round_key: Public key for which vectors and opened shares are sealed, so that only the learner gets the sum.
+    """
+
+    round_id: bytes
+    roster: bytes
+    members: tuple[bytes, ...]
+    group: Group
+    length: int
+    learner: bytes
+    round_key: bytes
+
+    def info(self, purpose: str, *parts: bytes) -> bytes:
+        """Returns what binds a mask, box or tag to this sum."""
+        return box_info(purpose, self.round_id, self.roster, *parts)
+
+    def own_mask(self, seed: bytes) -> Vector:
+        """Returns the mask that only a member's seed removes."""
+        return pair_masks.mask(seed, info=self.info("own mask"), length=self.length)
+
+    def pair_masks(self, place: int, key: PairKey, others: Mapping[int, bytes], *, dealers: bytes) -> Vector:
+        """Returns the sum of a member's pair masks. Of each pair, the first member adds and the second subtracts.
+
+        Args:
+            place: The member.
+            key: Its mask key.
+            others: Public mask keys by place.
+            dealers: Digest of the dealers' list. Masks of members with different lists do not cancel.
+        """
+        total, info = np.zeros(self.length, dtype=np.uint32), self.info("pair mask", dealers)
+        for other, public in others.items():
+            if other != place:
+                pair = self.members[min(place, other)] + self.members[max(place, other)]
+                mask = pair_masks.mask(key.shared(public), info=info + pair, length=self.length)
+                total += mask if place < other else -mask
+        return total
+
+
+class MemberList(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+    """Signed content of a list. Dealers are a part of the roster, and summed members a part of the dealers.
+
+    ``part_of`` is the digest of that roster or list. Only a list of dealers has ``mask_keys``.
+    """
+
+    part_of: Hash
+    places: Annotated[tuple[int, ...], Meta(max_length=MAX_GROUP)]
+    mask_keys: Annotated[tuple[Hash, ...], Meta(max_length=MAX_GROUP)] = ()
+
+
+class MaskedVector(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+    """Sealed content of a member's report: its public features, and its masked numbers."""
+
+    features: Annotated[tuple[float, ...], Meta(max_length=MAX_FEATURES)]
+    numbers: bytes
+
+
+_decoder = msgspec.msgpack.Decoder(MemberList)
+
+
+def sign_list(kind: str, listed: MemberList, keys: KeyRing) -> bytes:
+    """Returns the signed envelope of a list."""
+    return keys.sign(kind, msgspec.msgpack.encode(listed))
+
+
+def open_list(kind: str, envelope: bytes, *, part_of: bytes, keys: KeyRing, learner: bytes) -> MemberList:
+    """Verifies a list.
+
+    Raises:
+        RemoteProtocolError: The learner did not sign it, it belongs to another sum, or it has a member twice.
+    """
+    signed = keys.verify(kind, envelope)
+    if signed.peer_id != learner:
+        raise AuthenticationFailed("the list is signed by another key than the learner's")
+    listed = decode_payload(signed.payload, _decoder)
+    if listed.part_of != part_of:
+        raise RosterMismatch("the list belongs to another roster, or to other dealers")
+    if list(listed.places) != sorted(set(listed.places)):
+        raise MalformedMessage("the list has a member twice, or is out of order")
+    if len(listed.mask_keys) != (len(listed.places) if kind == DEALERS else 0):
+        raise MalformedMessage("the list has a wrong number of mask keys")
+    return listed
+
+
+def digest(data: bytes) -> bytes:
+    """Returns the SHA-256 of a list, seed or share."""
+    return hashlib.sha256(data).digest()
+
+
+def check_length(data: bytes, *, size: int, count: int) -> None:
+    """Raises ``MalformedMessage`` unless ``data`` consists of ``count`` pieces of ``size`` bytes."""
+    if len(data) != size * count:
+        raise MalformedMessage(f"{len(data)} bytes where {count} pieces of {size} are needed")
+
+
+def piece(data: bytes, index: int, size: int) -> bytes:
+    """Returns one of several pieces of equal size."""
+    return data[index * size : (index + 1) * size]

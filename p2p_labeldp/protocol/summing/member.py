@@ -1,0 +1,179 @@
+"""A member's four steps in a masked sum, and its checks of the learner. No check depends on its vector.
+
+A member has two keys. Others know its *channel key* from its signed peer record. It encrypts and authenticates what two
+members tell each other through the learner, and is never revealed. Its *mask key* makes its pair masks, and the learner
+gets it if the member is missing. A box opens only with the right mask key in the list, so no key can be replaced.
+"""
+
+from __future__ import annotations
+
+import hmac
+from collections.abc import Container, Sequence
+from contextlib import suppress
+from functools import cached_property
+
+import msgspec
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.crypto import pair_masks, secret_sharing
+from p2p_labeldp.crypto.identity import derive_seed
+from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.crypto.pair_masks import TAG_BYTES, PairKey
+from p2p_labeldp.crypto.secret_sharing import SHARE_BYTES
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, RosterMismatch
+from p2p_labeldp.protocol.messages import Confirmations, Deal, Dealers, Report, Shares, Summands
+from p2p_labeldp.protocol.summing import lists
+from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, MaskedVector, MemberList, SumTerms, piece
+
+
+def channel_key(secret: bytes, round_id: bytes) -> PairKey:
+    """Returns the channel key of a peer with this secret."""
+    return PairKey(derive_seed(secret, f"channel {round_id.hex()}"))
+
+
+def channels(key: PairKey, others: Sequence[bytes]) -> dict[int, bytes]:
+    """Returns the secret shared with each member, by place. A member with an unusable key counts as missing."""
+    shared = {}
+    for place, public in enumerate(others):
+        with suppress(MalformedMessage):
+            shared[place] = key.shared(public)
+    return shared
+
+
+class Member:
+    """One member in one sum. The same requests give the same replies, also after a restart.
+
+    Each step raises a ``RemoteProtocolError`` if the learner's request must be refused.
+
+    Args:
+        terms: Parameters of the sum.
+        keys: The member's keys.
+        secret: 32 bytes from which its mask key, seed and shares derive.
+        channels: The secret that it shares with each member, by place.
+    """
+
+    def __init__(self, terms: SumTerms, *, keys: KeyRing, secret: bytes, channels: dict[int, bytes]) -> None:
+        self.terms = terms
+        self._keys = keys
+        self._channels = channels
+        self._place = terms.members.index(keys.peer_id)
+        self._secret = derive_seed(secret, f"sum {terms.round_id.hex()} {terms.roster.hex()}")
+        self._seed, self._key_secret = derive_seed(self._secret, "seed"), derive_seed(self._secret, "mask key")
+        self._mask_key = PairKey(self._key_secret)
+        self._accepted: dict[str, bytes] = {}  # digest of the one list of each kind
+        self._held: dict[int, bytes] = {}  # two shares of each dealer
+        self._masks = terms.own_mask(self._seed)
+        self._summed: tuple[int, ...] = ()
+
+    @cached_property
+    def deal(self) -> Deal:
+        """Shares of both secrets for each member, with digests by which the learner recognises false ones."""
+        terms, me, public = self.terms, self._keys.peer_id, self._mask_key.public
+        seeds, keys = (
+            secret_sharing.split(
+                secret,
+                holders=terms.group.size,
+                threshold=terms.group.quorum,
+                randomness=derive_seed(self._secret, f"shares {which}"),
+            )
+            for which, secret in ((SEED, self._seed), (MASK_KEY, self._key_secret))
+        )
+        boxes, info = [bytes(BOX_BYTES)] * terms.group.size, terms.info("shares")
+        for holder, shared in self._channels.items():
+            bound = box_binding(info, me, terms.members[holder], public)
+            boxes[holder] = pair_masks.encrypt(shared, seeds[holder] + keys[holder], info=bound)
+        return Deal(public, lists.digest(self._seed), b"".join(boxes), b"".join(map(lists.digest, seeds + keys)))
+
+    def take_dealers(self, message: Dealers) -> bool:
+        """Accepts the list of dealers and their shares. Returns False if it had accepted this list before."""
+        terms, digest = self.terms, lists.digest(message.listed)
+        if self._accepted.get(lists.DEALERS) == digest:
+            return False
+        listed = self._open(lists.DEALERS, message.listed, part_of=terms.roster, among=self._channels)
+        lists.check_length(message.boxes, size=BOX_BYTES, count=len(listed.places))
+        mask_keys, held, info = dict(zip(listed.places, listed.mask_keys, strict=True)), {}, terms.info("shares")
+        for index, (dealer, public) in enumerate(mask_keys.items()):
+            box = piece(message.boxes, index, BOX_BYTES)
+            bound = box_binding(info, terms.members[dealer], self._keys.peer_id, public)
+            try:
+                held[dealer] = pair_masks.decrypt(self._channels[dealer], box, info=bound)
+            except AuthenticationFailed as exc:
+                name = terms.members[dealer].hex()[:16]
+                raise AuthenticationFailed(f"the shares or the mask key of member {name} are not authentic") from exc
+        self._masks = self._masks + terms.pair_masks(self._place, self._mask_key, mask_keys, dealers=digest)
+        self._accepted[lists.DEALERS], self._held = digest, held
+        return True
+
+    def report(self, values: npt.NDArray[np.int64], features: tuple[float, ...] = ()) -> Report:
+        """Masks and seals the member's vector. Only one may be sent: two would show their difference."""
+        assert self._held  # otherwise there are no pair masks
+        terms, numbers = self.terms, (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
+        content = msgspec.msgpack.encode(MaskedVector(features, numbers))
+        return Report(terms.round_id, terms.roster, self._seal("vector", content))
+
+    def take_summands(self, message: Summands) -> bool:
+        """Accepts the list of summed members. Returns False if it had accepted this list before."""
+        digest = lists.digest(message.listed)
+        if self._accepted.get(lists.SUMMED) == digest:
+            return False
+        dealers = self._accepted.get(lists.DEALERS, b"")
+        self._summed = self._open(lists.SUMMED, message.listed, part_of=dealers, among=self._held).places
+        self._accepted[lists.SUMMED] = digest
+        return True
+
+    def confirm(self) -> Confirmations:
+        """Confirms the accepted list to each summed member."""
+        return Confirmations(b"".join(self._tags(outgoing=True)))
+
+    def open(self, message: Confirmations) -> Shares:
+        """Returns one share of each dealer, never both, if a quorum has confirmed the same list."""
+        lists.check_length(message.tags, size=TAG_BYTES, count=len(self._summed))
+        expected = self._tags(outgoing=False)
+        self._check_quorum(
+            sum(hmac.compare_digest(tag, piece(message.tags, index, TAG_BYTES)) for index, tag in enumerate(expected))
+        )
+        summed = set(self._summed)
+        shares = (
+            piece(both, SEED if dealer in summed else MASK_KEY, SHARE_BYTES) for dealer, both in self._held.items()
+        )
+        return Shares(self._seal("opened shares", b"".join(shares)))
+
+    def _open(self, kind: str, envelope: bytes, *, part_of: bytes, among: Container[int]) -> MemberList:
+        listed = lists.open_list(kind, envelope, part_of=part_of, keys=self._keys, learner=self.terms.learner)
+        if not all(place in among for place in listed.places):
+            raise RosterMismatch("the list has a member that takes no part")
+        if self._place not in listed.places:
+            raise RosterMismatch("this peer is not in the list")
+        self._check_first(kind)
+        self._check_minimum(len(listed.places))
+        return listed
+
+    def _check_first(self, kind: str) -> None:
+        if kind in self._accepted:
+            raise RosterMismatch("the learner signed two different lists")
+
+    def _check_minimum(self, listed: int) -> None:
+        if listed < self.terms.group.minimum:
+            raise RosterMismatch(f"the list has {listed} members; the noise needs {self.terms.group.minimum}")
+
+    def _check_quorum(self, confirmed: int) -> None:
+        if confirmed < self.terms.group.quorum:
+            raise RosterMismatch(f"{confirmed} members confirmed the list; {self.terms.group.quorum} are needed")
+
+    def _tags(self, *, outgoing: bool) -> list[bytes]:
+        """Returns the tags to or from all summed members. They differ, so that none can be returned to its sender."""
+        me, members = self._keys.peer_id, self.terms.members
+        info = self.terms.info("confirmation", self._accepted.get(lists.SUMMED, b""))
+        return [
+            pair_masks.tag(self._channels[one], info=info + (me + members[one] if outgoing else members[one] + me))
+            for one in self._summed
+        ]
+
+    def _seal(self, purpose: str, content: bytes) -> bytes:
+        return self._keys.seal(self.terms.round_key, content, info=self.terms.info(purpose, self._keys.peer_id))
+
+
+def box_binding(info: bytes, dealer: bytes, holder: bytes, mask_key: bytes) -> bytes:
+    """Returns the ``info`` of a box. It opens only for this dealer, holder and mask key, 32 bytes each."""
+    return info + dealer + holder + mask_key

@@ -1,0 +1,209 @@
+"""State machine of a peer in a round of masked counts.
+
+It finds its group and checks the roster like any peer. In the state EXCHANGING it then only replies to the learner,
+until the learner sends a receipt or says that there is no sum. No guarantee depends on a clock.
+
+The label is spent before the masked vector is sent. Accepted lists and the sealed vector are stored first, so that a
+restarted peer repeats them and accepts no others.
+"""
+
+from __future__ import annotations
+
+from p2p_labeldp import randomness
+from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, ProtocolError
+from p2p_labeldp.events import Outcome, Reason, Rejected
+from p2p_labeldp.protocol import report, roster, wire
+from p2p_labeldp.protocol.gossip import dissemination
+from p2p_labeldp.protocol.messages import (
+    AnyMessage,
+    Ask,
+    Begin,
+    Confirmations,
+    Dealers,
+    Done,
+    GetDeal,
+    Message,
+    NoSum,
+    Probe,
+    Receipt,
+    Refusal,
+    Report,
+    Summands,
+)
+from p2p_labeldp.protocol.peer.join_phase import Joining
+from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.peer.restart import Past
+from p2p_labeldp.protocol.peer.state import PeerState
+from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.stored_events import CommittedTo, ReportedAs, Summed, TookList
+from p2p_labeldp.protocol.summing import counts
+from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
+
+Request = GetDeal | Dealers | Summands | Confirmations | Receipt | NoSum
+
+
+class JoiningGroup(Joining):
+    """The join phase, with the guarantee of a masked sum."""
+
+    def _check_terms(self, pending: OpenedRoster, now: float) -> None:
+        peer = self._peer
+        try:
+            terms = counts.terms_of(peer.opened, roster=pending.digest, members=pending.members)
+        except ClusterTooSmall as exc:
+            peer.observe(Rejected(peer=peer.name, at=now, about=str(exc)))
+            peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)
+            return
+        except ConfigurationError as exc:
+            peer.refuse(Reason.POLICY, f"policy: {exc}", now)
+            return
+        if not pending.roster.is_for_sum or pending.roster.holding_minimum != terms.group.minimum:
+            peer.refuse(Reason.POLICY, "policy: the roster's parameters are not those of a masked sum", now)
+        elif about := peer.policy.against_sum(counts.mechanism_of(peer.opened), terms.group):
+            peer.refuse(Reason.POLICY, about, now)
+        else:
+            peer.clear_alarm(dissemination.ALARM)
+            self._accepted(pending, now)
+
+
+class SummingPeer(Peer):
+    """One peer in one round of masked counts. It takes the arguments of ``Peer``."""
+
+    JOINING = JoiningGroup
+    _member: Member | None = None
+    _report: Report | None = None
+
+    def spent_elsewhere(self) -> str | None:
+        """Returns why the label cannot be summed in this round, or None if it can."""
+        assert self.opened.manifest.target_epsilon is not None
+        return self.ledger.against_sum(
+            self.example.label_id,
+            round_id=self.opened.round_id,
+            epsilon=self.opened.manifest.target_epsilon,
+            label_space=self.opened.label_space.digest,
+            num_classes=len(self.opened.label_space),
+        )
+
+    @property
+    def waits_for_its_receipt(self) -> bool:
+        """Whether its vector was sent, so that it may be in the sum."""
+        return self._report is not None
+
+    def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
+        """Replies to a message of an authenticated sender."""
+        if isinstance(message, Ask | Probe | Begin):
+            return Refusal("not_in_a_sum")
+        if not isinstance(message, Request) or sender != self.learner.peer_id:
+            return super().receive(message, sender, now)
+        self.wake(now)
+        if self.over:
+            return Done() if isinstance(message, Receipt | NoSum) else Refusal("takes_no_part")
+        if isinstance(message, NoSum):
+            self.end(Outcome.INVALID if message.reason is Reason.BAD_SUM else Outcome.ABSTAINED, message.reason, now)
+            return Done()
+        if self._member is None:
+            return Refusal("not_ready", retry=True)
+        try:
+            return self._reply(self._member, message, now)
+        except ProtocolError as exc:
+            self.mistrust(exc, now)
+            if not isinstance(message, Confirmations):  # without this peer's shares, others can still open the sum
+                self.end(Outcome.REFUSED, Reason.ROSTER_MISMATCH, now)
+            return Refusal("refused")
+
+    def end(self, outcome: Outcome, reason: Reason | None, now: float, *, receipt: bytes = b"") -> None:
+        """Ends the round for this peer, and forgets shares and masks."""
+        super().end(outcome, reason, now, receipt=receipt)
+        self._member = self._report = None
+
+    def _reply(self, member: Member, message: Request, now: float) -> Message:
+        match message:
+            case GetDeal() if message.roster == member.terms.roster:
+                return member.deal
+            case Dealers():
+                if member.take_dealers(message):
+                    self.persist(TookList(peer=self.name, at=now, request=wire.encode(message)))
+                return self._report or self._release(member, now)
+            case Summands() if self._report is not None:
+                if member.take_summands(message):
+                    self.persist(TookList(peer=self.name, at=now, request=wire.encode(message)))
+                return member.confirm()
+            case Confirmations():
+                return member.open(message)
+            case Receipt() if self._report is not None:
+                report.check_receipt(message.receipt, self._report, keys=self.keys, learner=self.opened.learner)
+                self.end(Outcome.REPORTED, None, now, receipt=message.receipt)
+                return Done()
+            case _:
+                return Refusal("out_of_turn")
+
+    def _release(self, member: Member, now: float) -> Report:
+        """Spends the label, and returns it with this peer's share of the noise, masked and sealed."""
+        terms, example, opened = member.terms, self.example, self.opened
+        assert opened.manifest.target_epsilon is not None
+        release = Summed(
+            peer=self.name,
+            at=now,
+            label_id=example.label_id,
+            round_id=terms.round_id.hex(),
+            roster=terms.roster.hex(),
+            epsilon=opened.manifest.target_epsilon,
+            label_space=opened.label_space.digest,
+            num_classes=len(opened.label_space),
+        )
+        if self.ledger.enter(release):
+            self.persist(release)
+        words = randomness.own_share_words(
+            self.randomness, label_id=example.label_id, round_id=terms.round_id, roster=terms.roster
+        )
+        values = counts.mechanism_of(opened).vector(
+            example.label,
+            row=counts.row_of(opened, example.features),
+            length=terms.length,
+            group=terms.group,
+            words=words,
+        )
+        self._report = member.report(values, example.features)
+        self.persist(ReportedAs(peer=self.name, at=now, sealed=self._report.sealed))
+        return self._report
+
+    # -- in place of the exchange of labels ------------------------------------------------------------------------
+
+    def _record_key(self) -> bytes:
+        return channel_key(self.randomness.identity(), self.opened.round_id).public
+
+    def _set_off(self, now: float) -> None:
+        super()._set_off(now)
+        self.clear_alarm("closing")
+        self._handlers["end"] = self.close
+
+    def _on_exchange_deadline(self, now: float) -> None:
+        if self._member is None:
+            self.end(Outcome.ABSTAINED, Reason.NOT_READY, now)
+
+    def _begin(self, now: float) -> None:
+        """Waits for the learner."""
+
+    def _take_part(self, accepted: OpenedRoster, since: float) -> None:
+        secret, records = self.randomness.identity(), map(self.directory.find, accepted.members)
+        others = [b"" if entry is None else entry.content.sealing_key for entry in records]
+        self._member = Member(
+            counts.terms_of(self.opened, roster=accepted.digest, members=accepted.members),
+            keys=self.keys,
+            secret=secret,
+            channels=channels(channel_key(secret, self.opened.round_id), others),
+        )
+
+    def _resume_part(self, past: Past, committed: CommittedTo, now: float) -> None:
+        self.directory.absorb(committed.records, 0.0)
+        self.clear_alarm(dissemination.ALARM)
+        self.state = PeerState.EXCHANGING
+        self._take_part(roster.reopen(committed.roster, keys=self.keys), committed.at)
+        assert self._member is not None
+        for taken in past.lists:
+            match wire.decode(taken.request):
+                case Dealers() as dealers:
+                    self._member.take_dealers(dealers)
+                case Summands() as summands:
+                    self._member.take_summands(summands)
+        if past.reported is not None:
+            self._report = Report(self.opened.round_id, self._member.terms.roster, past.reported.sealed)

@@ -1,0 +1,60 @@
+"""Guarantees of a round of masked counts. They depend on the sizes of its groups, not on those of its clusters."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+
+import msgspec
+
+from p2p_labeldp.accounting import masked_sums
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Counted
+from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
+from p2p_labeldp.results.result import ClusterResult, ViewResult
+
+
+def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult]:
+    """Returns the guarantees of the worst group: against the learner alone, with c members, and with all."""
+    if not groups:
+        return []
+    found = {"learner": (mechanism.epsilon, "exact: noisy counts; nobody sees a label")}
+    if colluders := min(group.colluders for group in groups):
+        found[f"learner+{colluders}"] = mechanism.epsilon, "exact: the noise allows for so many malicious members"
+    local = max(masked_sums.local_epsilon(mechanism, group) for group in groups)
+    found["learner+all"] = local, "exact: the peer's own share of the noise"
+    return [ViewResult(view=view, epsilon=epsilon, delta=0.0, method=why) for view, (epsilon, why) in found.items()]
+
+
+def of_rosters(mechanism: MaskedCounts, sizes: Mapping[int, int]) -> tuple[list[ClusterResult], list[ViewResult]]:
+    """Returns the guarantee of each roster, from its size, and the weakest one against each adversary."""
+    groups = {}
+    for number, size in sizes.items():
+        with suppress(ConfigurationError):  # the members of such a roster refuse it, and release nothing
+            groups[number] = mechanism.group(size).for_peers()
+    rosters = [
+        ClusterResult(
+            id=number,
+            size=size,
+            flip_probability=None,
+            epsilon=mechanism.epsilon if number in groups else 0.0,
+            delta=0.0,
+            local_epsilon=masked_sums.local_epsilon(mechanism, groups[number]) if number in groups else 0.0,
+        )
+        for number, size in sizes.items()
+    ]
+    return rosters, views(mechanism, set(groups.values()))
+
+
+def group_of(cluster: int, groups: Collection[int]) -> int:
+    """Returns the group that counted a cluster: the one with its number, or else the one group of all peers."""
+    return cluster if cluster in groups else 0
+
+
+def of_clusters(groups: Sequence[ClusterResult], counted: Iterable[Counted]) -> list[ClusterResult]:
+    """Returns each counted cluster with its summed members and the guarantee of its group."""
+    by_id = {group.id: group for group in groups}
+    return [
+        msgspec.structs.replace(by_id[group_of(one.cluster, by_id)], id=one.cluster, size=one.members)
+        for one in counted
+    ]
