@@ -1,4 +1,4 @@
-"""Accuracy of models that are trained on masked counts: noisy numbers of labels in each cluster, and nothing else.
+"""Accuracy of models that are trained on masked counts or masked feature sums, and on nothing else.
 
     python simulations/masked_counts.py --data-dir DIR [--quick]
 
@@ -6,6 +6,8 @@ DIR has the files of MNIST and Fashion-MNIST. The rows of these are those of ``f
 and digits come with the package. Each peer has one label. Its cluster's noisy distribution of labels is the
 target that the model is trained on, by logistic regression with one penalty for all tables and levels. Noise is made
 for the members that are certain to be honest and in the sum, while all are in the sum.
+
+Rows with 0 clusters are those of masked feature sums, at delta = 1/n. Their penalty is chosen from the sums.
 
 Claims:
 
@@ -31,11 +33,12 @@ from frame import RESULTS, Study, read_table
 from p2p_labeldp.data import clustering, datasets
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise
-from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
-from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
+from p2p_labeldp.mechanisms.masked_feature_sums import to_integers
+from p2p_labeldp.results import central_mechanisms, feature_sums
 
 EPSILONS = (0.1, 0.2, 0.5, 1.0, 2.0)
-CLUSTERS = {"mnist": (100, 300), "fashion-mnist": (100, 300), "breast-cancer": (15,), "digits-10": (30,)}
+CLUSTERS = {"mnist": (0, 100, 300), "fashion-mnist": (0, 100, 300), "breast-cancer": (0, 15), "digits-10": (0, 30)}
 TRIALS = {"mnist": 3, "fashion-mnist": 3, "breast-cancer": 20, "digits-10": 10}
 CONSTANT = 0.2
 """The feature that stands for the intercept, beside rows of norm 1."""
@@ -109,10 +112,13 @@ def results(names: Sequence[str], *, trials: int | None, work: Path) -> Iterator
     """Yields a row for each data set, number of clusters and epsilon."""
     for name in names:
         for count in CLUSTERS[name]:
-            tables = [table_of(name, count, trial, work) for trial in range(trials or TRIALS[name])]
+            tables = [
+                table_of(name, count or CLUSTERS[name][1], trial, work) for trial in range(trials or TRIALS[name])
+            ]
             plain = fmean(table.accuracy(np.eye(table.num_classes)[table.labels]) for table in tables)
             for epsilon in EPSILONS:
-                found = [private_accuracy(table, epsilon, seed) for seed, table in enumerate(tables)]
+                measure = private_accuracy if count else accuracy_from_features
+                found = [measure(table, epsilon, seed) for seed, table in enumerate(tables)]
                 yield Row(
                     data=name,
                     clusters=count,
@@ -130,6 +136,14 @@ def private_accuracy(table: Table, epsilon: float, seed: int) -> float:
     targets = central_mechanisms.play(mechanism, table.labels, table.clusters, seed=seed).targets
     assert targets is not None
     return table.accuracy(targets)
+
+
+def accuracy_from_features(table: Table, epsilon: float, seed: int) -> float:
+    """Returns the accuracy of a model that is trained on noisy sums of features."""
+    peers = len(table.labels)
+    mechanism = feature_sums.calibrated(Group(peers), num_classes=table.num_classes, epsilon=epsilon, delta=1 / peers)
+    weights = feature_sums.weights(mechanism, to_integers(table.features[:, :-1]), table.labels, seed=seed)
+    return float(((table.test_features @ weights.T).argmax(axis=1) == table.test_labels).mean())
 
 
 def with_resampling() -> dict[tuple[str, float], float]:

@@ -37,7 +37,16 @@ def test_default_configuration_has_the_documented_values():
 
 
 def test_every_bundled_configuration_loads():
-    assert config.known() == ["breast-cancer", "by-hand", "digits", "digits-10", "iris", "updates", "wine"]
+    assert config.known() == [
+        "breast-cancer",
+        "by-hand",
+        "digits",
+        "digits-10",
+        "iris",
+        "masked-updates",
+        "updates",
+        "wine",
+    ]
     for name in config.known():
         assert isinstance(load(name), Config)
 

@@ -89,6 +89,7 @@ app = typer.Typer(name="account", help=HELP, rich_markup_mode=None, add_completi
 app.command("uniform-rr", help=account_central.UNIFORM_RR_HELP)(account_central.uniform_rr)
 app.command("cluster-rr", help=account_central.CLUSTER_RR_HELP)(account_central.cluster_rr)
 app.command("masked-counts", help=account_central.MASKED_COUNTS_HELP)(account_central.masked_counts)
+app.command("masked-feature-sums", help=account_central.FEATURE_SUMS_HELP)(account_central.masked_feature_sums)
 app.command("dp-sgd", help=account_central.DP_SGD_HELP)(account_central.dp_sgd)
 app.command("federated", help=account_federated.HELP)(account_federated.command)
 

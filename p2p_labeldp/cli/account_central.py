@@ -37,14 +37,26 @@ Examples:
 MASKED_COUNTS_HELP = """Masked counts: members add up labels and noise, so that only noisy counts are known.
 
 Epsilon holds at delta = 0 against the learner with up to --colluding of the group. With fewer honest members in the
-sum, less noise protects a label: --honest gives the epsilon for a number of them, `learner+all` the one for a single
-one. The group is the cluster, or all peers if they form one group.
+sum, less noise protects a label: --honest gives the epsilon of a sum with so many. More malicious members than
+--colluding can also uncover a single member's value, so against them only `epsilon_with_all` holds. The group is the
+cluster, or all peers if they form one group.
 
 Examples:
 
 \b
     p2p-labeldp account masked-counts --cluster-size 50 --classes 2 --epsilon 1
     p2p-labeldp account masked-counts --cluster-size 455 --classes 10 --epsilon 0.5 --honest 200 --json
+"""
+
+FEATURE_SUMS_HELP = """Masked feature sums: members add up their features by class, with noise.
+
+Epsilon holds at delta against the learner with up to --colluding of the members. With more of them, only a member's own
+share of the noise is left, which protects little.
+
+Example:
+
+\b
+    p2p-labeldp account masked-feature-sums --members 30000 --features 100 --classes 10 --epsilon 1 --delta 3e-5
 """
 
 DP_SGD_HELP = """DP-SGD, by Poisson subsampling or by iteration.
@@ -175,6 +187,38 @@ def masked_counts(
             },
             as_json,
         )
+
+
+def masked_feature_sums(
+    members: Annotated[int, typer.Option(metavar="N", help="Number of peers.")],
+    features: Annotated[int, typer.Option(metavar="D", help="Number of features.")],
+    classes: Classes,
+    epsilon: Annotated[float, typer.Option(metavar="E", help="Epsilon of one label, 1e-6 to 700.")],
+    delta: Annotated[float | None, typer.Option(metavar="D", help="Default: 1/(10 N).")] = None,
+    loss: Annotated[float, typer.Option(metavar="P", help="Share of members that may be missing.")] = 0.05,
+    colluding: Annotated[float, typer.Option(metavar="P", help="Share of members that may be malicious.")] = 0.05,
+    as_json: Json = False,
+) -> None:
+    """See ``FEATURE_SUMS_HELP``."""
+    from p2p_labeldp.accounting.ranges import check_count
+    from p2p_labeldp.mechanisms.masked_counts import Group
+    from p2p_labeldp.results import feature_sums
+
+    with refusing(tolerated_loss="--loss", colluding_share="--colluding", members="--members", features="--features"):
+        group = Group(check_count(members, "members"), loss, colluding)
+        mechanism = feature_sums.calibrated(group, num_classes=classes, epsilon=epsilon, delta=delta)
+        record = {
+            "epsilon": mechanism.epsilon,
+            "delta": mechanism.delta,
+            "epsilon_with_all": feature_sums.local_epsilon(mechanism),
+            "share_variance": mechanism.share_variance,
+            "numbers": mechanism.numbers(check_count(features, "features")),
+            "shares": group.honest,
+            "minimum": group.minimum,
+            "colluders": group.colluders,
+            "quorum": group.quorum,
+        }
+    state(record, as_json)
 
 
 def dp_sgd(

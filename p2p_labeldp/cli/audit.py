@@ -26,6 +26,9 @@ returns one. `labels` and the result have the shape (rounds, members). The audit
 mechanisms. A mechanism with a flip_probability is then audited like resampling, any other one without knowledge of its
 distribution, at its own delta.
 
+--mechanism masked_counts audits the noise of a count with the fewest honest members that the guarantee allows for, or
+with --honest of them. It fails if it measures more than --epsilon.
+
 Examples:
 
 \b
@@ -59,6 +62,8 @@ def command(
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    epsilon: Annotated[float | None, typer.Option(metavar="E", help="Target of masked_counts. Default: 1.")] = None,
+    honest: Annotated[int | None, typer.Option(metavar="R", help="Honest members in a sum of masked_counts.")] = None,
 ) -> None:
     """See ``HELP``."""
     if engine not in ENGINES:
@@ -77,7 +82,7 @@ def command(
     def playing(number: int, of: int) -> None:
         print(f"round {number} of {of} begins", file=sys.stderr, flush=True)
 
-    with refusing(mechanism="--mechanism"):
+    with refusing(mechanism="--mechanism", honest="--honest"):
         found = audit(
             cluster_size=cluster_size,
             trials=trials,
@@ -88,6 +93,8 @@ def command(
             engine=engine,
             peers=peers,
             mechanism=mechanism,
+            epsilon=epsilon,
+            honest=honest,
             on_rounds=population_source.unwatched if quiet else _progress(trials),
             on_round=peer_source.unwatched if quiet else playing,
         )

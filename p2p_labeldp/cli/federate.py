@@ -30,6 +30,9 @@ The output has the model's accuracy and three guarantees: `central` holds agains
 `local` against the learner, which sees the updates, and `reconstruction` bounds how well an update can be guessed. The
 section `updates` of the configuration has the settings; without it, the defaults apply.
 
+With updates.masked the peers add the noise themselves, under masks. The learner then sees only noisy sums,
+and `central` holds against it too. This needs the virtual or the population engine.
+
 Examples:
 
 \b
@@ -37,6 +40,7 @@ Examples:
     p2p-labeldp federate updates --engine population --json
     p2p-labeldp federate digits --engine virtual --set data.peers=200 --set updates.central_epsilon=8
     p2p-labeldp federate --engine population --set updates.sigma=0.05
+    p2p-labeldp federate masked-updates --engine population
 """
 
 DEFAULT = "updates"
@@ -143,7 +147,6 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
     noise = f"sigma {central.sigma:.4g}"
     if central.reduced:
         noise += f", reduced: epsilon {central.target_epsilon:g} takes {central.honest_sigma:.4g}"
-    budget = "no budget" if local.budget is None else f"budget {local.budget:g}"
     messages = "" if done.messages is None else f", {done.messages:,} messages"
     size = "" if done.bytes is None else f", {done.bytes / 1e6:,.1f} MB"
     unfinished = "" if done.complete else ", ended early"
@@ -155,12 +158,23 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
         "took": f"{done.seconds:.1f} s{messages}{size}",
         "central": f"epsilon {places_up(central.epsilon)} at delta {small(central.delta)}, against an adversary that"
         f" sees the models ({central.method}; {noise})",
-        "local": f"epsilon {places_up(local.epsilon)}, against the learner: at most {local.participations} reports of"
-        f" a peer at {local.epsilon_report:g} ({budget})",
-        "reconstruction": f"at most {digits_up(guess.success)}, of a peer's direction to within"
-        f" {guess.breach_distance:g}; {digits_up(guess.prior)} before",
-        "digest": done.parameters_digest[:16],
     }
+    if local is not None and guess is not None:
+        budget = "no budget" if local.budget is None else f"budget {local.budget:g}"
+        rows["local"] = (
+            f"epsilon {places_up(local.epsilon)}, against the learner: at most {local.participations} reports of"
+            f" a peer at {local.epsilon_report:g} ({budget})"
+        )
+        rows["reconstruction"] = (
+            f"at most {digits_up(guess.success)}, of a peer's direction to within"
+            f" {guess.breach_distance:g}; {digits_up(guess.prior)} before"
+        )
+    if done.masks is not None:
+        rows["masks"] = (
+            f"the same against the learner with {done.masks.colluders} malicious peers; with more of them, epsilon"
+            f" {places_up(done.masks.epsilon_with_all)}"
+        )
+    rows["digest"] = done.parameters_digest[:16]
     return [
         title,
         f"{STUDY} (seed {done.seed} determines every update)",

@@ -68,7 +68,8 @@ def known() -> list[str]:
 ADDED_KEYS: dict[str, dict[str, Any]] = {
     "data": {"read": [], "sheet": None},
     "exchange": {"quorum": None},
-    "mechanism": {"colluding_share": 0.05, "one_group": None},
+    "mechanism": {"colluding_share": 0.05, "one_group": None, "delta": None},
+    "updates": {"masked": False},
 }
 """Keys that came after the first release, with their defaults. Files and hashes leave them out if they have their
 default, so that a configuration without them keeps its hash."""
@@ -184,10 +185,9 @@ def _check_tree(section: type[Section], tree: Mapping[str, Any], path: str) -> N
 
 
 def _nearest(path: str, key: str) -> str:
-    """Returns the known dotted name that was most likely meant: the same key in another section, or else the most
-    similar."""
+    """Returns the known dotted name that was most likely meant: a key with the same words, or the most similar."""
     everywhere = list(_names(Config, ""))
-    elsewhere = [name for name in everywhere if name.rpartition(".")[2] == key]
+    elsewhere = [name for name in everywhere if sorted(name.rpartition(".")[2].split("_")) == sorted(key.split("_"))]
     siblings = [name for name in everywhere if name.rpartition(".")[0] == path]
     return elsewhere[0] if elsewhere else difflib.get_close_matches(dotted(path, key), siblings, n=1, cutoff=0.0)[0]
 

@@ -16,7 +16,9 @@ from p2p_labeldp.errors import ConfigurationError
 
 TopologyKind: TypeAlias = Literal["random_regular", "ring", "small_world", "star", "seeds", "file"]
 ExchangeKind: TypeAlias = Literal["resample", "permute"]
-MechanismKind: TypeAlias = Literal["resampling", "masked_counts", "uniform_rr", "cluster_rr", "none"]
+MechanismKind: TypeAlias = Literal[
+    "resampling", "masked_counts", "uniform_rr", "cluster_rr", "masked_feature_sums", "none"
+]
 ModelName: TypeAlias = Literal[
     "logistic_regression", "linear_svm", "naive_bayes", "random_forest", "nearest_neighbours"
 ]
@@ -134,10 +136,11 @@ class Mechanism(Section, frozen=True, kw_only=True):
 
     kind: Annotated[MechanismKind, OneOf(typing.get_args(MechanismKind))] = "resampling"
     """``resampling``: peers flip their labels and report each other's, as ``exchange.kind`` says (Algorithm 2 of the
-    paper). The others run only on the population engine. ``masked_counts``: each cluster gives away only noisy numbers
-    of members by class, which nobody can see without the noise. ``uniform_rr``: each label is randomized on its own.
-    ``cluster_rr``: a trusted curator redraws labels from noisy distributions of their clusters (Algorithm 1). ``none``:
-    labels stay unchanged; for a user's table, this needs a seed. Default ``resampling``, which peers can run."""
+    paper). ``masked_counts``: each cluster gives away only noisy numbers of members by class, which nobody can see
+    without the noise. The others run only on the population engine. ``masked_feature_sums``: the same for the sum of
+    the features of each class. ``uniform_rr``: each label is randomized on its own. ``cluster_rr``: a trusted curator
+    redraws labels from noisy distributions of their clusters (Algorithm 1). ``none``: labels stay unchanged; for a
+    user's table, this needs a seed. Default ``resampling``."""
 
     flip_probability: Annotated[float | None, Real(at_least=0, below=1)] = None
     """Probability that a peer flips its label, 0 to (K-1)/K with K classes, the same in every cluster. 0 gives no
@@ -146,7 +149,7 @@ class Mechanism(Section, frozen=True, kw_only=True):
 
     target_epsilon: Annotated[float | None, Real(above=0)] = None
     """Target epsilon against the learner alone, at delta = 1/size^2, above 0. Each cluster's flip probability is
-    computed from it. For all other kinds it is the epsilon of a label at delta = 0. Default 1.0
+    computed from it. For all other kinds it is the epsilon of a label at delta = 0, or at ``delta``. Default 1.0
     without a flip probability, the value at which publications usually compare."""
 
     tolerated_loss: Annotated[float, Real(at_least=0, below=1)] = 0.05
@@ -155,7 +158,7 @@ class Mechanism(Section, frozen=True, kw_only=True):
     noise."""
 
     colluding_share: Annotated[float, Real(at_least=0, below=1)] = 0.05
-    """For ``masked_counts``: share of a group's members that may be malicious and work with the learner, at least 0 and
+    """For masked sums: share of a group's members that may be malicious and work with the learner, at least 0 and
     below 1. Default 0.05. A larger share needs more noise."""
 
     one_group: Annotated[bool | None, Truth()] = None
@@ -173,8 +176,15 @@ class Mechanism(Section, frozen=True, kw_only=True):
     """For ``cluster_rr``: share of epsilon for the noisy distributions, above 0 and below 1. The rest is for labels
     that are kept. Default 0.5."""
 
+    delta: Annotated[float | None, Real(at_least=1e-15, below=1)] = None
+    """For ``masked_feature_sums``: delta of the guarantee, from 1e-15 and below 1. Default: a tenth of 1/peers."""
+
     def __post_init__(self) -> None:
         super().__post_init__()
+        if self.delta is not None and self.kind != "masked_feature_sums":
+            raise ConfigurationError(
+                f"has no effect with mechanism.kind {self.kind!r}; leave it out", field="mechanism.delta"
+            )
         if self.kind != "resampling" and self.flip_probability is not None:
             raise ConfigurationError(
                 f"given with mechanism.kind {self.kind!r}, which has no flip probability; use target_epsilon",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import typing
 from typing import Annotated, ClassVar, Literal, TypeAlias
 
-from p2p_labeldp.config.fields import OneOf, Real, Section, Text, Whole
+from p2p_labeldp.config.fields import OneOf, Real, Section, Text, Truth, Whole
 
 MagnitudeKind: TypeAlias = Literal["absolute", "relative"]
 
@@ -83,3 +83,8 @@ class Updates(Section, frozen=True, kw_only=True):
 
     poll_seconds: Annotated[float | None, Real(at_least=0.001, at_most=86_400)] = None
     """Time between two requests of a peer for the next round, in seconds. Default: chosen from the number of peers."""
+
+    masked: Annotated[bool, Truth()] = False
+    """Whether peers add the noise themselves and sum under masks, so that the central guarantee holds against the
+    learner too. Single updates are then not randomized. ``mechanism.tolerated_loss`` and ``mechanism.colluding_share``
+    apply. Default false, because peer processes cannot run this."""

@@ -8,8 +8,9 @@ from typing import TypedDict
 from p2p_labeldp.events import Counted
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.network.round_outcome import CollectedRoster
-from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
+from p2p_labeldp.results import central_mechanisms, feature_sums, masked_rounds, round_guarantees
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 
@@ -32,6 +33,8 @@ def guarantees_of(prepared: Prepared, rosters: Sequence[CollectedRoster], counte
     elif isinstance(mechanism, MaskedCounts) and prepared.engine != "population":
         groups, views = masked_rounds.of_rosters(mechanism, {roster.cluster: roster.size for roster in rosters})
         clusters = masked_rounds.of_clusters(groups, counted)
+    elif isinstance(mechanism, MaskedFeatureSums):
+        clusters, views = feature_sums.guarantees(mechanism, prepared.sizes.tolist())
     else:
         clusters = central_mechanisms.of_clusters(mechanism, prepared.sizes.tolist())
         views = central_mechanisms.of_views(mechanism, prepared.sizes.tolist())

@@ -29,11 +29,13 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks as possible
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import feature_sums
 
 PUBLIC_SEED = 0
 """Of what a deployment does with public data alone: which rows are held out, where KMeans starts."""
@@ -69,7 +71,7 @@ class Prepared:
     study: Study
     pace: Pace
     seconds: float
-    mechanism: LabelMechanism | None
+    mechanism: LabelMechanism | MaskedFeatureSums | None
     public_seed: int
     notes: tuple[str, ...]
     reading: TableReading | None = None
@@ -116,8 +118,12 @@ def prepare(
     own = own_table(config) if table is None else table
     possible.shareable(config, own, seed)
     split = split_of(config, seed=public_seed, table=own, data_directory=data_directory)
-    mechanism = None
-    if config.mechanism.kind != central.RESAMPLING:
+    mechanism: LabelMechanism | MaskedFeatureSums | None = None
+    if config.mechanism.kind == feature_sums.KIND:
+        mechanism = feature_sums.configured(
+            config.mechanism, num_classes=len(split.label_space), peers=len(split.train_labels)
+        )
+    elif config.mechanism.kind != central.RESAMPLING:
         mechanism = central.mechanism_of(config, len(split.label_space))
     possible.flip(config, len(split.label_space))
     peers = len(split.train_labels)

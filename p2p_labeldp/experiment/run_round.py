@@ -25,9 +25,11 @@ from p2p_labeldp.events import Committed, Counted, Ended, Fact, Outcome, Reason
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
+from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.network.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import feature_sums
 from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.result import Noisy, count_outcomes
 from p2p_labeldp.results.statement import Basis, Engine
@@ -203,10 +205,14 @@ def _population(prepared: Prepared) -> Played:
     )
 
 
-def _central(prepared: Prepared, mechanism: LabelMechanism) -> Played:
+def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) -> Played:
     """Everybody's label, released in one place. Nobody abstains: nobody depends on mates."""
     began, study = time.monotonic(), prepared.study
-    played = central.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
+    if isinstance(mechanism, MaskedFeatureSums):
+        labels = feature_sums.model_labels(mechanism, study.features, study.labels, seed=study.seed)
+        played = central.CentralRelease(mechanism=mechanism, clusters=prepared.clusters, labels=labels, targets=None)
+    else:
+        played = central.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
     return Played(
         facts=_CentralFacts(played=played),
         outcomes={Outcome.REPORTED.value: len(study)},

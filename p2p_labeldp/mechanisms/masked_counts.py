@@ -28,7 +28,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
 from p2p_labeldp.mechanisms.log_odds import just_below
-from p2p_labeldp.mechanisms.noise_shares import MAX_SCALE, polya
+from p2p_labeldp.mechanisms.noise_shares import MAX_SCALE, WORDS_AT_ONCE, polya
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 from p2p_labeldp.mechanisms.uniform_rr import check_level
 from p2p_labeldp.randomness import ShareWords
@@ -40,7 +40,6 @@ MAX_GROUP = 512
 """Largest group of real peers: masks between all pairs would cost too much in a larger one."""
 FALSE_ALARM = 1e-9
 """Probability that counts of honest members are taken for false ones."""
-WORDS_AT_ONCE = 1 << 22
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,11 +1,13 @@
-"""Noise that many members draw together: each adds a share, and the sum of enough shares is discrete Laplace noise.
+"""Noise that many members draw together: each adds a share, and enough shares make up the whole noise.
 
-A *share* is P - P', where P and P' are independent Polya variables (negative binomial, with a real shape) of shape 1/h:
+For counts, a *share* is P - P', where P and P' are independent Polya (negative binomial) variables of shape 1/h:
 
     P(k) = (1 - a)^(1/h) a^k (1/h)(1/h + 1)...(1/h + k - 1)/k!,    a = e^(-1/scale)
 
 The sum of h shares is exactly the noise of ``discrete_laplace`` (its characteristic function is the h-th power of a
 share's). More shares only add independent noise. What fewer shares protect is in ``accounting.masked_sums``.
+
+For sums of features and of updates, a share is a discrete Gaussian (``accounting.gaussian_shares``).
 
 Values are drawn from uniform words without floating point. ``thresholds`` has T_k = floor(2^64 P(value <= k)), and the
 value of a word w is the smallest k with w < T_k. If w equals a threshold, the word does not decide, and a further word
@@ -15,21 +17,24 @@ extends it. So the distribution is exact, and delta is 0, if the words are unifo
 from __future__ import annotations
 
 import math
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from decimal import ROUND_FLOOR, Context, Decimal
 from fractions import Fraction
-from functools import lru_cache
-from itertools import count
+from functools import lru_cache, partial, reduce
+from itertools import count, takewhile
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.discrete_laplace import check_scale
+from p2p_labeldp.randomness import ShareWords
 
 WORD_BITS = 64
+WORDS_AT_ONCE = 1 << 22
 DIGITS = 60
-"""Decimal digits for a table: the error of a threshold is below 10^-35."""
+"""Decimal digits for a table: the error of a threshold is below 10^-28."""
 DIGITS_A_WORD = 20
 MAX_SCALE = 10_000
 """Largest noise scale. Its table has some 350,000 thresholds."""
@@ -37,24 +42,15 @@ MAX_SCALE = 10_000
 Words = npt.NDArray[np.uint64]
 
 
-class Polya:
-    """Polya variables of shape 1/h.
+class ExactDistribution(ABC):
+    """A distribution on 0, 1, 2, ... from which words draw without error.
 
     Args:
-        scale: Scale of the discrete Laplace noise that h differences of two such variables add up to.
-        shares: h.
         bits: Length of a word. Short words let tests reach every branch.
-
-    Raises:
-        ConfigurationError: A parameter is out of range.
     """
 
-    def __init__(self, *, scale: Fraction, shares: int, bits: int = WORD_BITS) -> None:
-        if check_scale(scale) > MAX_SCALE:
-            raise ConfigurationError(f"{float(scale):g} given; at most {MAX_SCALE} is possible", field="noise_scale")
-        if shares < 1:
-            raise ConfigurationError(f"{shares} given; at least 1 is needed", field="shares")
-        self._scale, self._shares, self._bits = scale, shares, bits
+    def __init__(self, bits: int) -> None:
+        self._bits = bits
         last = (1 << bits) - 1
         table = []
         for threshold in self._thresholds(1):
@@ -90,15 +86,101 @@ class Polya:
         """Yields floor(2^b P(value <= k)) for k = 0, 1, ..., where b is the length of ``number`` words."""
         context = Context(prec=DIGITS + DIGITS_A_WORD * (number - 1), rounding=ROUND_FLOOR)
         size = Decimal(1 << self._bits * number)
+        total = Decimal(0)
+        for probability in self._probabilities(context):
+            total = context.add(total, probability)
+            yield min(math.floor(context.multiply(size, total)), int(size) - 1)
+
+    @abstractmethod
+    def _probabilities(self, context: Context) -> Iterator[Decimal]:
+        """Yields P(0), P(1), ... without end."""
+
+
+class Polya(ExactDistribution):
+    """Polya variables of shape 1/h.
+
+    Args:
+        scale: Scale of the discrete Laplace noise that h differences of two such variables add up to.
+        shares: h.
+        bits: Length of a word.
+
+    Raises:
+        ConfigurationError: A parameter is out of range.
+    """
+
+    def __init__(self, *, scale: Fraction, shares: int, bits: int = WORD_BITS) -> None:
+        if check_scale(scale) > MAX_SCALE:
+            raise ConfigurationError(f"{float(scale):g} given; at most {MAX_SCALE} is possible", field="noise_scale")
+        if shares < 1:
+            raise ConfigurationError(f"{shares} given; at least 1 is needed", field="shares")
+        self._scale, self._shares = scale, shares
+        super().__init__(bits)
+
+    def _probabilities(self, context: Context) -> Iterator[Decimal]:
         ratio = context.exp(context.divide(Decimal(-self._scale.denominator), Decimal(self._scale.numerator)))
         stop = context.subtract(Decimal(1), ratio)
         probability = context.exp(context.divide(context.ln(stop), Decimal(self._shares)))
-        total = Decimal(0)
         for k in count():
-            total = context.add(total, probability)
-            yield min(math.floor(context.multiply(size, total)), int(size) - 1)
+            yield probability
             factor = context.divide(Decimal(1 + k * self._shares), Decimal((k + 1) * self._shares))
             probability = context.multiply(context.multiply(probability, ratio), factor)
+
+
+class DiscreteGaussian(ExactDistribution):
+    """Integers j with P(j) proportional to exp(-j^2 / 2v). The table has them in the order 0, 1, -1, 2, -2, ... .
+
+    Args:
+        variance: v, above 0.
+        bits: Length of a word.
+    """
+
+    def __init__(self, variance: int, bits: int = WORD_BITS) -> None:
+        self._variance = variance
+        super().__init__(bits)
+
+    def draw(self, words: Words, further: Callable[[int], Iterator[int]]) -> npt.NDArray[np.int64]:
+        """Returns the integer of each word, with its sign."""
+        places = super().draw(words, further)
+        return np.where(places & 1, places + 1, -places) >> 1
+
+    def _probabilities(self, context: Context) -> Iterator[Decimal]:
+        negligible = Decimal(10) ** -context.prec
+        total = reduce(context.add, takewhile(lambda weight: weight > negligible, self._weights(context)))
+        return (context.divide(weight, total) for weight in self._weights(context))
+
+    def _weights(self, context: Context) -> Iterator[Decimal]:
+        ratio = context.exp(context.divide(Decimal(-1), Decimal(2 * self._variance)))
+        weight, growth = Decimal(1), context.multiply(ratio, ratio)
+        yield weight
+        while True:
+            weight, ratio = context.multiply(weight, ratio), context.multiply(ratio, growth)
+            yield from (weight, weight)
+
+
+_gaussian = lru_cache(maxsize=16)(DiscreteGaussian)
+
+
+def gaussian_noise(variance: int, words: ShareWords, *, members: int, length: int) -> npt.NDArray[np.int64]:
+    """Returns the sum of the discrete Gaussian shares of the first ``members`` peers, shape (length,)."""
+    total, step = np.zeros(length, dtype=np.int64), max(1, WORDS_AT_ONCE // length)
+
+    def further(start: int, at: int) -> Iterator[int]:
+        return words.further(start + at // length, at % length)
+
+    for start in range(0, members, step):
+        block = words.of(start, min(step, members - start), length)
+        total += _gaussian(variance).draw(block, partial(further, start)).sum(axis=0)
+    return total
+
+
+def check_gaussian_sum(*, members: int, largest: int, variance: int) -> None:
+    """Raises ``ConfigurationError`` if these shares cannot be drawn, or the noisy sum could exceed 32 bits."""
+    if variance > MAX_SCALE**2:
+        raise ConfigurationError(
+            f"too small for {members} peers: their noise would drown every value; choose a larger one", field="epsilon"
+        )
+    if members * largest + 40 * math.sqrt(members * variance) >= 1 << 31:
+        raise ConfigurationError(f"{members} given; their sum can exceed 32 bits, so use fewer", field="members")
 
 
 @lru_cache(maxsize=256)

@@ -61,7 +61,7 @@ def _due(result: Result) -> Iterator[Caution]:
             " publishes one person's label. This mechanism does not do that. Larger clusters make delta smaller.",
         )
     small = [cluster for cluster in result.clusters if cluster.size < SMALL_CLUSTER and cluster.delta > 0]
-    if small:
+    if small and any(cluster.flip_probability is not None for cluster in small):
         least = min(cluster.size for cluster in small)
         yield Caution(
             code="small-clusters",

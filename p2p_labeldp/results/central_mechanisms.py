@@ -25,6 +25,7 @@ from p2p_labeldp.learning.corrected_loss import soft_targets
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results import masked_rounds
@@ -48,7 +49,7 @@ class CentralRelease:
         counts: Noisy counts of ``masked_counts``, shape (C, K); None for other mechanisms.
     """
 
-    mechanism: LabelMechanism
+    mechanism: LabelMechanism | MaskedFeatureSums
     clusters: npt.NDArray[np.int64]
     labels: npt.NDArray[np.int64]
     targets: npt.NDArray[np.float64] | None
@@ -79,6 +80,10 @@ def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
     chosen = config.mechanism
     if chosen.kind == "none":
         return NoPrivacy(num_classes=num_classes)
+    if chosen.kind == "masked_feature_sums":
+        raise ConfigurationError(
+            f"{chosen.kind!r} given; it needs features, so use run or simulate", field="mechanism.kind"
+        )
     assert chosen.target_epsilon is not None  # these kinds cannot have a flip probability
     try:
         if chosen.kind == "uniform_rr":

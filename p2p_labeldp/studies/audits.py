@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp import randomness
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.mechanism import Mechanism, Source, measured_epsilon
+from p2p_labeldp.auditing.noisy_counts import audit_count
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
+from p2p_labeldp.randomness import ShareWords
 from p2p_labeldp.reports.rounding import digits_up
 from p2p_labeldp.studies.arguments import check_audited_rounds, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
@@ -78,6 +83,8 @@ def audit(
     mechanism: Mechanism | str | None = None,
     on_rounds: Callable[[int], None] = population_source.unwatched,
     on_round: Callable[[int, int], None] = peer_source.unwatched,
+    epsilon: float | None = None,
+    honest: int | None = None,
 ) -> Audited:
     """Runs many rounds of one cluster, bounds epsilon from below, and tests the distribution of the reports.
 
@@ -91,9 +98,11 @@ def audit(
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         peers: Number of peers in each round of the last two. Default: 256.
         mechanism: A mechanism of your own in place of an engine: an object with ``classes`` and
-            ``sample(labels, rng)``, or ``FILE.py:NAME``.
+            ``sample(labels, rng)``, or ``FILE.py:NAME``. ``masked_counts`` audits the noise of that mechanism.
         on_rounds: Called with the number of further rounds that the population engine has run.
         on_round: Called before each round of the other engines, with its number and the number of rounds.
+        epsilon: Target of ``masked_counts``. Default: 1.
+        honest: Members of ``masked_counts`` whose noise is in the sum. Default: the fewest that it allows for.
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
@@ -102,6 +111,23 @@ def audit(
     check_engine(engine)
     randomness.check_seed(seed)
     at: dict[str, Any] = {"delta": delta, "confidence": confidence}
+    if mechanism == "masked_counts":
+        if engine != "population" or flip_probability is not None:
+            raise ConfigurationError("masked_counts takes no engine and no flip probability", field="mechanism")
+        planned = MaskedCounts.calibrated(num_classes=2, epsilon=1.0 if epsilon is None else epsilon)
+        draw = _noisy_counts(planned, size=cluster_size, honest=honest, seed=seed, drawn=on_rounds)
+        bound = audit_count(draw, trials=trials, delta=delta or 0.0, confidence=confidence)
+        failed = ("epsilon",) if bound.epsilon_lower > planned.epsilon else ()
+        found = {
+            "conformance": {},
+            "threshold": 1 - confidence,
+            "failed": failed,
+            "verdict": "fail" if failed else "pass",
+        }
+        return _found(asdict(bound) | found)
+    for name, value in (("epsilon", epsilon), ("honest", honest)):
+        if value is not None:
+            raise ConfigurationError(f"{value} given; only the mechanism masked_counts takes it", field=name)
     if mechanism is not None:
         if engine != "population":
             raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")
@@ -135,6 +161,27 @@ def audit(
     )
     rounds = network.draw_rounds(labels=audits.none_one_or_all(network.whole_rounds(trials), cluster_size))
     return _found(audits.audit_of_rounds(rounds, flip_probability=flip, **at).record())
+
+
+def _noisy_counts(
+    mechanism: MaskedCounts, *, size: int, honest: int | None, seed: int, drawn: Callable[[int], None]
+) -> Callable[[int, int], npt.NDArray[np.int64]]:
+    """Returns a function that adds the noise of the honest members to a true count, as peers draw it."""
+    group, numbers = mechanism.group(size), itertools.count()
+    members = group.honest if honest is None else honest
+    if not 1 <= members <= size:
+        raise ConfigurationError(f"{members} given; 1 to {size} are possible", field="honest")
+
+    def draw(true: int, rounds: int) -> npt.NDArray[np.int64]:
+        number, total = next(numbers), np.full(rounds, true)
+        for member in range(members):
+            total += mechanism.vector(
+                0, row=0, length=rounds, group=group, words=ShareWords(seed, number, first=member)
+            )
+        drawn(rounds)
+        return total
+
+    return draw
 
 
 def _of_mechanism(

@@ -37,15 +37,12 @@ class Federated(Tabular):
     def frame(self) -> pd.DataFrame:
         """A row for each adversary."""
         central, local = self.result.central, self.result.local
-        return frame_of(
-            [
-                {"view": "models", "epsilon": central.epsilon, "delta": central.delta, "method": central.method},
-                {"view": "learner", "epsilon": local.epsilon, "delta": 0.0, "method": "sum of the reports"},
-            ]
-        )
+        models = {"epsilon": central.epsilon, "delta": central.delta, "method": central.method}
+        learner = models if local is None else {"epsilon": local.epsilon, "delta": 0.0, "method": "sum of the reports"}
+        return frame_of([{"view": "models", **models}, {"view": "learner", **learner}])
 
     def __repr__(self) -> str:
-        central, local, accuracy = self.result.central, self.result.local, self.result.accuracy
+        central, local, accuracy = self.result.central, self.result.local or self.result.central, self.result.accuracy
         return (
             f"accuracy {accuracy.private:.3f} after {self.result.rounds} rounds, {accuracy.non_private:.3f} without"
             f" privacy\nepsilon {places_up(central.epsilon)} at delta {digits_up(central.delta)} against those who see"
@@ -77,7 +74,7 @@ def federate(
     prepared = experiment.prepare(configs.load(data, overrides), engine=engine, seed=seed)
     done = experiment.conclude(prepared, experiment.play(prepared))
     spent = Accountant()
-    if done.central.noise_multiplier > 0 and done.local.participations:
+    if done.central.noise_multiplier > 0 and done.local is not None and done.local.participations:
         spent.updates(
             noise_multiplier=done.central.noise_multiplier,
             sampling_probability=prepared.planned.sampling_rate,

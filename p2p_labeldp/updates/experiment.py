@@ -21,7 +21,7 @@ from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.errors import ConfigurationError, naming
 from p2p_labeldp.events import Fact
 from p2p_labeldp.learning import erm
-from p2p_labeldp.updates import guarantees
+from p2p_labeldp.updates import guarantees, masking
 from p2p_labeldp.updates.accounting.epsilon import (
     PeerLedger,
     Rounds,
@@ -39,6 +39,8 @@ from p2p_labeldp.updates.engines.interface import (
     compute_of,
     standardised,
 )
+from p2p_labeldp.updates.engines.masked import MaskedRun
+from p2p_labeldp.updates.mechanisms.masked_average import MaskedAverage
 from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
 from p2p_labeldp.updates.mechanisms.separated import Separated
 from p2p_labeldp.updates.models import regression as models
@@ -69,6 +71,7 @@ class Prepared:
         noise: Noise that the central target requires, and noise that is used.
         shrunk_share: Largest share of reports that are clipped to the projection.
         study: Input of the engines.
+        masked: With ``updates.masked``, what the peers run in place of ``mechanism``.
     """
 
     config: Config
@@ -80,6 +83,7 @@ class Prepared:
     noise: SideBySide
     shrunk_share: float
     study: UpdateStudy
+    masked: MaskedAverage | None = None
 
     @property
     def warnings(self) -> list[str]:
@@ -141,6 +145,8 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
             " population engine takes any number",
             field="updates.model",
         )
+    if chosen.masked:
+        chosen = masking.checked(chosen, engine=engine, peers=peers, dimension=model.dimension)
     mechanism = Separated.calibrated(
         dimension=model.dimension,
         epsilon_direction=chosen.epsilon_direction,
@@ -168,6 +174,9 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
             expected_cohort=planned.expected_cohort,
             sigma=noise.sigma,
         ).check_reports(peers)
+    masked = None
+    if chosen.masked:
+        masked = masking.average_of(config, planned, dimension=model.dimension, sigma=noise.sigma)
     shift, scale = _public_scale(split.test_features)
     busy = engine == "processes"
     terms = FederationTerms(
@@ -199,7 +208,8 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
         mechanism=mechanism,
         planned=planned,
         noise=noise,
-        shrunk_share=shrunk_share(mechanism, planned.projection),
+        shrunk_share=0.0 if chosen.masked else shrunk_share(mechanism, planned.projection),
+        masked=masked,
         study=UpdateStudy(
             terms=terms,
             features=split.train_features,
@@ -240,6 +250,9 @@ def play(prepared: Prepared, *, on_fact: Callable[[Fact], None] = lambda _fact: 
     Raises:
         TransportError: The processes could not be started.
     """
+    if prepared.masked is not None:
+        masked = MaskedRun(prepared.study, prepared.masked)
+        return masked.population(on_fact) if prepared.engine == "population" else masked.virtual(on_fact)
     if prepared.engine == "population":
         return population.play(prepared.study)
     if prepared.engine == "virtual":
@@ -256,9 +269,14 @@ def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
     """Computes accuracy and guarantees of a finished run."""
     assert prepared.study.seed is not None
     chosen = prepared.config.updates
-    local, reconstruction = guarantees.of_peers(
-        prepared.mechanism, played.model, peers=len(prepared.study), chosen=chosen
-    )
+    central = guarantees.central(prepared.planned, prepared.noise, chosen=chosen)
+    local = reconstruction = masks = None
+    if prepared.masked is None:
+        local, reconstruction = guarantees.of_peers(
+            prepared.mechanism, played.model, peers=len(prepared.study), chosen=chosen
+        )
+    else:
+        central, masks = masking.guarantees(central, prepared.masked, chosen)
     parameters = np.array(played.model.parameters)
     return FederatedResult(
         engine=prepared.engine,
@@ -277,7 +295,8 @@ def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
             ),
             held_out=len(prepared.split.test_labels),
         ),
-        central=guarantees.central(prepared.planned, prepared.noise, chosen=chosen),
+        central=central,
+        masks=masks,
         local=local,
         reconstruction=reconstruction,
         parameters_digest=hashlib.sha256(parameters.astype("<f8").tobytes()).hexdigest(),

@@ -75,6 +75,19 @@ class Reconstruction(msgspec.Struct, frozen=True, kw_only=True):
     """Number of reports."""
 
 
+class Masks(msgspec.Struct, frozen=True, kw_only=True):
+    """Under masks, the central guarantee also holds against the learner with some of the peers."""
+
+    colluders: int
+    """Number of peers that may be malicious and help the learner."""
+    minimum: int
+    """Smallest number of peers in a sum."""
+    share_variance: int
+    """Variance of a peer's noise, for updates of norm 1024."""
+    epsilon_with_all: float
+    """Upper bound against the learner with more peers, at the same delta: that of a peer's own noise."""
+
+
 class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     """Result of one run."""
 
@@ -98,10 +111,10 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     """Accuracy of the models."""
     central: Central
     """Central guarantee."""
-    local: Local
-    """Local guarantee."""
-    reconstruction: Reconstruction
-    """Reconstruction guarantee."""
+    local: Local | None
+    """Local guarantee; null under masks, where the learner sees no single update."""
+    reconstruction: Reconstruction | None
+    """Reconstruction guarantee; null under masks."""
     parameters_digest: str
     """SHA-256 of the trained model's doubles. The same seed gives the same digest on every engine."""
     seconds: float
@@ -116,8 +129,13 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     """Seed of all random choices. Anyone who knows it can compute every update."""
     complete: bool = True
     """Whether all rounds finished."""
+    masks: Masks | None = None
+    """Only with ``updates.masked``; otherwise left out of the JSON."""
 
 
 def to_json(result: FederatedResult) -> str:
     """Returns the result as one line of JSON."""
-    return json_text.dumps(msgspec.to_builtins(result))
+    fields = msgspec.to_builtins(result)
+    if result.masks is None:
+        del fields["masks"]
+    return json_text.dumps(fields)

@@ -201,6 +201,8 @@ def _clusters(run: KeptRun, key: str) -> str:
 def _guarantee(run: KeptRun, key: str) -> str:
     if not any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters):
         return ""
+    if run.mechanism == "masked_feature_sums":  # the curves of mechanisms in one place are for delta = 0
+        return ""
     found = profiles.profile(run)
     everyone = dict(found.local)
     rows = [

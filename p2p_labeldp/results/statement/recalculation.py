@@ -18,7 +18,7 @@ from p2p_labeldp.labels import MAX_CLASSES
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.network.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import masked_rounds
+from p2p_labeldp.results import feature_sums, masked_rounds
 from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.ordered_views import ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
@@ -117,13 +117,15 @@ def _flips(statement: Statement, terms: Config) -> Check:
 
 
 def _calculated(statement: Statement, terms: Config) -> tuple[list[ClusterResult], list[ViewResult]]:
-    classes = statement.num_classes
+    classes, sizes = statement.num_classes, [cluster.size for cluster in statement.clusters]
+    if statement.mechanism.kind == feature_sums.KIND:
+        planned = feature_sums.configured(terms.mechanism, num_classes=classes, peers=sum(sizes))
+        return feature_sums.guarantees(planned, sizes)
     if statement.mechanism.kind != central.RESAMPLING:
         mechanism = central.mechanism_of(terms, classes)
         if statement.has_groups:
             assert isinstance(mechanism, MaskedCounts)
             return masked_rounds.of_rosters(mechanism, {group.id: group.size for group in statement.clusters})
-        sizes = [cluster.size for cluster in statement.clusters]
         return central.of_clusters(mechanism, sizes), central.of_views(mechanism, sizes)
     rosters = [_roster(cluster, terms) for cluster in statement.clusters]
     clusters = promise.of_clusters(rosters, terms, classes)

@@ -1,0 +1,49 @@
+"""Audits a noisy count whose noise should be at least discrete Laplace noise.
+
+Without the protected label the count is 0, with it 1. The events "at most 0" and "at least 1" tell these apart best if
+the noise is right. If shares of it are missing, it has a peak at 0, which the events "0" and "1" find.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.auditing.lower_bound import CONFIDENCE, LowerBound, Tally, lower_bound
+
+CHUNK = 1000  # rounds at a time
+
+
+def audit_count(
+    draw: Callable[[int, int], npt.NDArray[np.int64]],
+    *,
+    trials: int,
+    delta: float = 0.0,
+    confidence: float = CONFIDENCE,
+) -> LowerBound:
+    """Returns a lower bound on the epsilon of a noisy count.
+
+    Args:
+        draw: Takes the true count and a number of rounds, and returns the noisy count of each.
+        trials: Rounds of both true counts together.
+        delta: Delta of the bound.
+        confidence: Confidence of the bound.
+    """
+    each, seen = trials // 2, np.zeros((2, 4), dtype=np.int64)  # by true count: below 0, 0, 1, above 1
+    for start in range(0, each, CHUNK):
+        for true in (0, 1):
+            seen[true] += np.bincount(np.clip(draw(true, min(CHUNK, each - start)), -1, 2) + 1, minlength=4)
+    events = {"at most 0": (0, [0, 1]), "0": (0, [1]), "1": (1, [2]), "at least 1": (1, [2, 3])}
+    tallies = [
+        Tally(
+            direction=name,
+            hits=int(seen[likelier, cells].sum()),
+            trials=each,
+            hits_neighbour=int(seen[1 - likelier, cells].sum()),
+            trials_neighbour=each,
+        )
+        for name, (likelier, cells) in events.items()
+    ]
+    return lower_bound(*tallies, delta=delta, confidence=confidence)

@@ -1,0 +1,89 @@
+"""The noisy sum of the features of each class, which nobody can see without the noise.
+
+Each member turns its standardised features x into integers, g = trunc(1024 x/|x|) with 205 appended for the intercept.
+It puts g into the row of its label, adds a share of discrete Gaussian noise to every number, and all members add up
+their values under masks. The loss of logistic regression depends on the labels through this sum only.
+
+A changed label moves g from one row to another. With two classes only the second row is summed: the first is the rest
+of the public sum of all g. ``accounting.gaussian_shares`` has the guarantee.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.interface import Labels
+from p2p_labeldp.mechanisms.masked_counts import Group
+from p2p_labeldp.mechanisms.noise_shares import check_gaussian_sum, gaussian_noise
+from p2p_labeldp.randomness import ShareWords
+
+GRID, INTERCEPT = 1024, 205
+MAX_NUMBERS = 10**6
+
+Integers = npt.NDArray[np.int64]
+
+
+def to_integers(features: npt.NDArray[np.floating]) -> Integers:
+    """Returns g for each row of standardised features, shape (n, d) to (n, d + 1). A row of zeros stays zero."""
+    rows = np.asarray(features, dtype=np.float64)
+    norms = np.maximum(np.linalg.norm(rows, axis=1, keepdims=True), 1e-12)
+    return np.column_stack([np.trunc(GRID * rows / norms).astype(np.int64), np.full(len(rows), INTERCEPT)])
+
+
+def squared_sensitivity(num_classes: int) -> int:
+    """Returns the largest squared distance between the sums of two data sets that differ in one label."""
+    return (GRID**2 + INTERCEPT**2) * (1 if num_classes == 2 else 2)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MaskedFeatureSums:
+    """Parameters of the mechanism.
+
+    Args:
+        num_classes: K.
+        group: All peers.
+        share_variance: v, of each member's noise.
+        epsilon: What the noise of h members guarantees.
+        delta: Delta of this epsilon.
+
+    Raises:
+        ConfigurationError: The sum would not fit into 32 bits.
+    """
+
+    num_classes: int
+    group: Group
+    share_variance: int
+    epsilon: float
+    delta: float
+
+    def __post_init__(self) -> None:
+        check_gaussian_sum(members=self.group.size, largest=GRID, variance=self.share_variance)
+
+    def numbers(self, features: int) -> int:
+        """Returns N, the length of a member's vector.
+
+        Raises:
+            ConfigurationError: It is too long.
+        """
+        numbers = (features + 1) * (1 if self.num_classes == 2 else self.num_classes)
+        if numbers > MAX_NUMBERS:
+            raise ConfigurationError(
+                f"{features} give {numbers} sums; at most {MAX_NUMBERS} are possible", field="features"
+            )
+        return numbers
+
+    def release(self, rows: Integers, labels: Labels, words: ShareWords) -> Integers:
+        """Returns the noisy sum of the ``rows`` of each class, shape (K, d + 1), or (1, d + 1) with two classes.
+
+        Raises:
+            ConfigurationError: The rows are not those of the group, or one is longer than the noise allows for.
+        """
+        if len(rows) != self.group.size or np.square(rows, dtype=np.float64).sum(axis=1).max() > squared_sensitivity(2):
+            raise ConfigurationError(f"{self.group.size} rows made by to_integers are needed", field="rows")
+        sums = np.stack([rows[labels == label].sum(axis=0) for label in range(self.num_classes == 2, self.num_classes)])
+        noise = gaussian_noise(self.share_variance, words, members=len(rows), length=self.numbers(rows.shape[1] - 1))
+        return np.asarray(sums + noise.reshape(sums.shape))

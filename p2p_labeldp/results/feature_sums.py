@@ -1,0 +1,102 @@
+"""Plans and runs ``masked_feature_sums`` in one place, and states its guarantees."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.accounting import gaussian_shares
+from p2p_labeldp.config import Mechanism
+from p2p_labeldp.errors import renaming_field
+from p2p_labeldp.learning import from_sums
+from p2p_labeldp.mechanisms.interface import Labels
+from p2p_labeldp.mechanisms.masked_counts import Group
+from p2p_labeldp.mechanisms.masked_feature_sums import (
+    GRID,
+    MAX_NUMBERS,
+    Integers,
+    MaskedFeatureSums,
+    squared_sensitivity,
+    to_integers,
+)
+from p2p_labeldp.mechanisms.randomized_response import check_classes
+from p2p_labeldp.mechanisms.uniform_rr import check_level
+from p2p_labeldp.randomness import ShareWords
+from p2p_labeldp.results.result import ClusterResult, ViewResult
+
+KIND = "masked_feature_sums"
+
+
+def calibrated(group: Group, *, num_classes: int, epsilon: float, delta: float | None = None) -> MaskedFeatureSums:
+    """Returns the mechanism with the least noise for this guarantee, for any number of features.
+
+    The default delta is 1/(10 n): at 1/n, a mechanism could publish one person's label.
+    """
+    at = 0.1 / group.size if delta is None else delta
+    variance = gaussian_shares.share_variance(
+        epsilon=check_level(epsilon),
+        delta=at,
+        squared_norm=squared_sensitivity(check_classes(num_classes)),
+        honest=group.honest,
+        numbers=MAX_NUMBERS,
+    )
+    return MaskedFeatureSums(num_classes=num_classes, group=group, share_variance=variance, epsilon=epsilon, delta=at)
+
+
+def configured(chosen: Mechanism, *, num_classes: int, peers: int) -> MaskedFeatureSums:
+    """Returns the mechanism of a configuration."""
+    assert chosen.target_epsilon is not None
+    keys = {
+        "epsilon": "mechanism.target_epsilon",
+        "colluding_share": "mechanism.colluding_share",
+        "members": "data.peers",
+    }
+    with renaming_field(keys):
+        group = Group(peers, chosen.tolerated_loss, chosen.colluding_share)
+        return calibrated(group, num_classes=num_classes, epsilon=chosen.target_epsilon, delta=chosen.delta)
+
+
+def local_epsilon(mechanism: MaskedFeatureSums) -> float:
+    """Returns the epsilon of a member's own share of the noise, at the mechanism's delta."""
+    return gaussian_shares.epsilon(
+        mechanism.delta,
+        squared_norm=squared_sensitivity(mechanism.num_classes),
+        honest=1,
+        share_variance=mechanism.share_variance,
+        numbers=MAX_NUMBERS,
+    )
+
+
+def guarantees(mechanism: MaskedFeatureSums, sizes: Sequence[int]) -> tuple[list[ClusterResult], list[ViewResult]]:
+    """Returns the guarantee of each cluster, which is the same for all, and that against each adversary."""
+    epsilon, delta, local = mechanism.epsilon, mechanism.delta, local_epsilon(mechanism)
+    views = {"learner": (epsilon, "bound: noisy sums of features; nobody sees a label")}
+    if colluders := mechanism.group.colluders:
+        views[f"learner+{colluders}"] = epsilon, "bound: the noise allows for so many malicious members"
+    views["learner+all"] = local, "bound: the peer's own share of the noise"
+    clusters = [
+        ClusterResult(id=i, size=size, flip_probability=None, epsilon=epsilon, delta=delta, local_epsilon=local)
+        for i, size in enumerate(sizes)
+    ]
+    return clusters, [ViewResult(view=view, epsilon=e, delta=delta, method=why) for view, (e, why) in views.items()]
+
+
+def weights(
+    mechanism: MaskedFeatureSums, rows: Integers, labels: Labels, *, seed: int | None
+) -> npt.NDArray[np.float64]:
+    """Releases the sums of ``rows``, and returns the weights of the model that is fitted to them, shape (K, d + 1)."""
+    sums = mechanism.release(rows, labels, ShareWords(seed))
+    deviation = math.sqrt(len(rows) * mechanism.share_variance)
+    return from_sums.fit(rows / GRID, sums / GRID, deviation=deviation / GRID, rng=np.random.default_rng(seed))
+
+
+def model_labels(
+    mechanism: MaskedFeatureSums, features: npt.NDArray[np.float64], labels: Labels, *, seed: int | None
+) -> Integers:
+    """Returns the label that the model of the sums predicts for each peer, so that any other model can be trained."""
+    scale = features.std(axis=0)
+    rows = to_integers((features - features.mean(axis=0)) / np.where(scale > 1e-12, scale, 1.0))
+    return np.asarray((rows @ weights(mechanism, rows, labels, seed=seed).T).argmax(axis=1))

@@ -1,0 +1,118 @@
+"""Rounds of updates under masks, as arrays or on the virtual network. A seed gives the same model on both."""
+
+from __future__ import annotations
+
+import random
+import time
+from collections.abc import Callable
+from functools import partial
+
+import msgspec
+import numpy as np
+
+from p2p_labeldp import randomness
+from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Averaged, Fact
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.summing.lists import SumTerms, digest
+from p2p_labeldp.protocol.summing.member import channel_key
+from p2p_labeldp.randomness import Replay, ShareWords
+from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy, compute_of
+from p2p_labeldp.updates.engines.population import sampled
+from p2p_labeldp.updates.engines.virtual import LEARNER
+from p2p_labeldp.updates.mechanisms.masked_average import Integers, MaskedAverage, Vector
+from p2p_labeldp.updates.protocol.masked_rounds import MaskedAggregator, MaskedContributor
+
+
+class MaskedRun:
+    """A seeded run.
+
+    Args:
+        study: The peers and the parameters of the run.
+        average: The mechanism.
+    """
+
+    def __init__(self, study: UpdateStudy, average: MaskedAverage) -> None:
+        assert study.seed is not None
+        self._study, self._seed, self._average, self._model = study, study.seed, average, study.terms.built()
+        self._manifest = study.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
+
+    def population(self, on_fact: Callable[[Fact], None]) -> Trained:
+        """Computes the sums in one place, as masks do not change them."""
+        began, parameters, peers = time.monotonic(), self._model.initial(PUBLIC_SEED), len(self._study)
+        for number in range(self._manifest.rounds):
+            total = self._average.noise(ShareWords(self._seed, number), members=peers)
+            for ordinal in self._cohort(number):
+                total += self._update(ordinal, parameters)
+            parameters = self._manifest.step(parameters, self._average.of(total))
+            on_fact(Averaged(peer="learner", round=number, answers=peers))
+        return Trained(model=self._trained(parameters, complete=True), seconds=time.monotonic() - began)
+
+    def virtual(self, on_fact: Callable[[Fact], None]) -> Trained:
+        """Runs the protocol, with real masks and shares."""
+        network = VirtualNetwork(rng=random.Random(self._seed))  # noqa: S311  latencies are no secret
+        learner, peers = self.parties()
+        for address, peer in peers.items():
+            network.add(peer, address)
+        network.add(learner, LEARNER)
+        told = 0
+        while (due := learner.wake_at()) is not None:
+            network.run(until=due)
+            for fact in network.facts[told:]:
+                on_fact(fact)
+            told = len(network.facts)
+        complete = sum(isinstance(fact, Averaged) for fact in network.facts) == self._manifest.rounds
+        model = self._trained(learner.parameters, complete=complete)
+        return Trained(model=model, facts=network.facts, messages=network.messages, seconds=network.now)
+
+    def parties(self) -> tuple[MaskedAggregator, dict[Address, MaskedContributor]]:
+        """Creates the state machines of the learner and the peers."""
+        secrets = [Replay(self._seed, ordinal).identity() for ordinal in range(len(self._study))]
+        keys, rings = transparent_keys(b"learner"), list(map(transparent_keys, secrets))
+        addresses = {ring.peer_id: Address(ring.peer_id, f"peer-{i}", 1) for i, ring in enumerate(rings)}
+        run = SumTerms(
+            round_id=digest(msgspec.msgpack.encode(self._manifest)),
+            roster=digest(b"".join(addresses)),
+            members=tuple(addresses),
+            group=self._average.group,
+            length=self._average.dimension,
+            learner=keys.peer_id,
+            round_key=keys.sealing_public,
+        )
+        others, rounds = [channel_key(secret, run.round_id).public for secret in secrets], self._manifest.rounds
+        peers = {
+            addresses[ring.peer_id]: MaskedContributor(
+                run, rounds=rounds, keys=ring, secret=secrets[i], others=others, values=partial(self._values, i)
+            )
+            for i, ring in enumerate(rings)
+        }
+        initial = self._model.initial(PUBLIC_SEED)
+        learner = MaskedAggregator(
+            run, manifest=self._manifest, average=self._average, initial=initial, keys=keys, addresses=addresses
+        )
+        return learner, peers
+
+    def _values(self, ordinal: int, number: int, parameters: Vector) -> Integers:
+        """One peer's vector. It computes its update also if it is not sampled, so that it needs the same time."""
+        takes_part = self._manifest.takes_part(Replay(self._seed, ordinal).sampling_word(round_id=b"", number=number))
+        noise = self._average.noise(ShareWords(self._seed, number, first=ordinal), members=1)
+        return noise + takes_part * self._update(ordinal, parameters)
+
+    def _update(self, ordinal: int, parameters: Vector) -> Integers:
+        compute = compute_of(self._manifest, self._model, *self._study.rows_of(ordinal))
+        try:
+            return self._average.to_integers(compute(parameters))
+        except ConfigurationError:  # the update is not finite; staying away would reveal that
+            return np.zeros(len(parameters), dtype=np.int64)
+
+    def _cohort(self, number: int) -> list[int]:
+        words = randomness.bulk_sampling_words(self._seed, 0, len(self._study), number)
+        return list(map(int, np.flatnonzero(sampled(words, self._manifest))))
+
+    def _trained(self, parameters: Vector, *, complete: bool) -> TrainedModel:
+        """The sizes of the cohorts come from the seed: the learner does not know them."""
+        cohorts = tuple(len(self._cohort(number)) for number in range(self._manifest.rounds))
+        return TrainedModel(
+            parameters=tuple(parameters.tolist()), cohorts=cohorts, participations={}, complete=complete
+        )

@@ -1,0 +1,82 @@
+"""Plans the noise of updates under masks, and states their guarantees."""
+
+from __future__ import annotations
+
+import math
+
+import msgspec
+
+from p2p_labeldp.accounting import gaussian_shares
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA
+from p2p_labeldp.config import Config, Updates
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group
+from p2p_labeldp.updates.accounting.epsilon import Rounds
+from p2p_labeldp.updates.mechanisms.masked_average import GRID, MaskedAverage
+from p2p_labeldp.updates.result import Central, Masks
+
+MAX_DIMENSION = 1 << 16  # then a typical coordinate is four steps of the grid; smaller ones would be truncated to 0
+
+
+def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Updates:
+    """Returns the settings to plan with: without a projection of their own, and with room for noise in integers.
+
+    Raises:
+        ConfigurationError: The engine or a setting does not go with masks.
+    """
+    if engine == "processes" or (engine == "virtual" and peers > MAX_GROUP):
+        raise ConfigurationError(
+            f"true given; add --engine population, or --engine virtual for up to {MAX_GROUP} peers",
+            field="updates.masked",
+        )
+    if dimension > MAX_DIMENSION:
+        raise ConfigurationError(
+            f"{chosen.model} has {dimension} parameters; under masks at most {MAX_DIMENSION} are possible",
+            field="updates.model",
+        )
+    for name in ("budget", "projection"):
+        if getattr(chosen, name) is not None:
+            raise ConfigurationError(
+                f"is for single reports, and under masks there are none; add --set updates.{name}=none",
+                field=f"updates.{name}",
+            )
+    slack = _slack(chosen, dimension)
+    if (delta := chosen.delta * math.exp(-slack)) < LEAST_DELTA:
+        raise ConfigurationError(f"{chosen.delta:g} given; under masks a larger one is needed", field="updates.delta")
+    epsilon = chosen.central_epsilon - 2 * slack
+    return msgspec.structs.replace(chosen, projection=chosen.max_radius, delta=delta, central_epsilon=epsilon)
+
+
+def average_of(config: Config, planned: Rounds, *, dimension: int, sigma: float) -> MaskedAverage:
+    """Returns the mechanism in which the shares of the honest summed peers are as good as noise of ``sigma``."""
+    keys = {key: f"mechanism.{key}" for key in ("tolerated_loss", "colluding_share")}
+    with renaming_field(keys | {"epsilon": "updates.central_epsilon", "members": "data.peers"}):
+        group = Group(planned.population, config.mechanism.tolerated_loss, config.mechanism.colluding_share)
+        needed = GRID * sigma * planned.expected_cohort / planned.projection
+        return MaskedAverage(
+            dimension=dimension,
+            radius=planned.projection,
+            expected_cohort=planned.expected_cohort,
+            group=group.for_peers() if group.size <= MAX_GROUP else group,
+            share_variance=gaussian_shares.variance_for(needed, honest=group.honest),
+        )
+
+
+def guarantees(central: Central, average: MaskedAverage, chosen: Updates) -> tuple[Central, Masks]:
+    """Returns the central guarantee of noise in integers, and against whom it holds."""
+    alone = gaussian_shares.epsilon(
+        chosen.delta,
+        squared_norm=chosen.rounds * GRID**2,
+        honest=1,
+        share_variance=average.share_variance,
+        numbers=chosen.rounds * average.dimension,
+    )
+    group, epsilon = average.group, central.epsilon + 2 * _slack(chosen, average.dimension)
+    masks = Masks(
+        colluders=group.colluders, minimum=group.minimum, share_variance=average.share_variance, epsilon_with_all=alone
+    )
+    return msgspec.structs.replace(central, epsilon=epsilon), masks
+
+
+def _slack(chosen: Updates, dimension: int) -> float:
+    return chosen.rounds * dimension * gaussian_shares.SLACK

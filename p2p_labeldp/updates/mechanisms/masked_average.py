@@ -1,0 +1,63 @@
+"""Average of a round's updates whose noise the peers add themselves, under masks.
+
+Definition. A sampled peer clips its update to norm rho and truncates it to integers of norm at most 1024. Any other
+peer takes zeros. Every peer adds a discrete Gaussian with variance v to each number. The learner gets only the sum, and
+multiplies it by rho / (1024 q N).
+
+So the learner sees neither an update nor who was sampled, and the guarantee of the subsampled Gaussian mechanism holds
+against it too. ``accounting.gaussian_shares`` says which real Gaussian noise the honest shares are as good as.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.mechanisms.masked_counts import Group
+from p2p_labeldp.mechanisms.noise_shares import check_gaussian_sum, gaussian_noise
+from p2p_labeldp.randomness import ShareWords
+from p2p_labeldp.updates.mechanisms.norms import clip
+
+GRID = 1024
+
+Integers = npt.NDArray[np.int64]
+Vector = npt.NDArray[np.float64]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MaskedAverage:
+    """Parameters of a round's release.
+
+    Args:
+        dimension: d.
+        radius: rho.
+        expected_cohort: q N.
+        group: All N peers.
+        share_variance: v.
+
+    Raises:
+        ConfigurationError: The sum would not fit into 32 bits.
+    """
+
+    dimension: int
+    radius: float
+    expected_cohort: float
+    group: Group
+    share_variance: int
+
+    def __post_init__(self) -> None:
+        check_gaussian_sum(members=self.group.size, largest=GRID, variance=self.share_variance)
+
+    def of(self, total: Integers) -> Vector:
+        """Returns the noisy average, from the sum of all peers' integers."""
+        return total.astype(np.float64) * (self.radius / (GRID * self.expected_cohort))
+
+    def to_integers(self, update: Vector) -> Integers:
+        """Returns a finite update as integers. Their squared norm is whole, so rounding cannot lift it over 1024^2."""
+        return np.trunc(clip(update, self.radius, self.dimension) / self.radius * GRID).astype(np.int64)
+
+    def noise(self, words: ShareWords, *, members: int) -> Integers:
+        """Returns the sum of the noise shares of the first ``members`` peers of ``words``."""
+        return gaussian_noise(self.share_variance, words, members=members, length=self.dimension)

@@ -1,0 +1,63 @@
+"""Saved runs of masked sums: their statement, and what the learner saw."""
+
+import json
+
+import pytest
+
+from p2p_labeldp import config, experiment
+from p2p_labeldp.reports import adversary_view
+from p2p_labeldp.results import run_directory
+from p2p_labeldp.results.statement.verification import verify
+
+
+def saved(path, *settings, engine="virtual", seed=0):
+    small = ["mechanism.kind=masked_counts", "data.peers=24", "clusters.count=3", "clusters.minimum_size=3"]
+    done = experiment.run(config.load("iris", [*small, *settings]), engine=engine, seed=seed)
+    with run_directory.claimed(path) as directory:
+        experiment.keep(done, directory)
+    return done.result
+
+
+def failed(path):
+    return [check.name for check in verify(path).checks if check.status == "failed"]
+
+
+@pytest.mark.parametrize(
+    ("engine", "one_group"),
+    [("virtual", "true"), ("virtual", "false"), pytest.param("processes", "true", marks=pytest.mark.processes)],
+)
+def test_peers_and_arrays_give_the_same_result_and_both_verify(tmp_path, engine, one_group):
+    settings = [f"mechanism.one_group={one_group}", "exchange.deadlines.join=100", "exchange.deadlines.exchange=60"]
+    peers, arrays = (saved(tmp_path / name, *settings, engine=name) for name in (engine, "population"))
+    for field in ("sums", "clusters", "views", "accuracy", "outcomes"):
+        assert getattr(peers, field) == getattr(arrays, field)
+    assert len(peers.groups) == (1 if one_group == "true" else len(peers.clusters))
+    assert failed(tmp_path / engine) == failed(tmp_path / "population") == []
+
+
+@pytest.mark.parametrize(
+    ("key", "field", "check"),
+    [("sums", 0, "sums"), ("clusters", "local_epsilon", "sums"), ("groups", "size", "result.json")],
+)
+def test_a_changed_result_fails(tmp_path, key, field, check):
+    saved(tmp_path, seed=None)
+    assert not failed(tmp_path)
+    result = json.loads((tmp_path / "result.json").read_text())
+    result[key][0][field] -= 1
+    (tmp_path / "result.json").write_text(json.dumps(result))
+    assert failed(tmp_path) == [check]
+
+
+def test_only_the_learner_sees_sums_and_nobody_a_label(tmp_path):
+    result = saved(tmp_path)
+    facts, features = adversary_view.read_run(tmp_path)
+    for party, sums in (("learner", result.sums), ("mates:1,2+observer", [])):
+        lines = adversary_view.view(facts, adversary_view.parse_adversary(party), features=features)
+        assert [list(line["counts"]) for line in lines if line["saw"] == "sum"] == sums
+        assert not any("label" in line for line in lines)
+
+
+def test_feature_sums_state_their_delta_and_verify(tmp_path):
+    result = saved(tmp_path, "mechanism.kind=masked_feature_sums", "mechanism.delta=1e-4", engine="population")
+    assert {view.delta for view in result.views} == {1e-4}
+    assert not failed(tmp_path)
