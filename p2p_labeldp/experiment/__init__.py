@@ -1,20 +1,17 @@
 """One experiment, from configuration to result: data, clustering, a round on one of three engines, guarantee, model.
 
-Two steps. ``prepare`` does all that can find the configuration impossible and starts nothing; ``run`` plays the
-round. The engines are given the same features, labels, clustering, flips and seed, and what they give back is treated
-alike: the population engine takes the place of a network, of nothing else.
+``prepare`` checks the configuration and starts nothing. ``run`` also runs the round. All engines get the same features,
+labels, clusters, flip probabilities and seed, and their results are treated alike.
 
-The population engine alone also plays ``exchange.kind = "permute"``, the trusted shuffler that resampling is compared
-with; ``promise`` says how its flip is planned and what it guarantees. It alone also plays the mechanisms of
-``central``, which take the place of the whole exchange, for any number of classes.
+Only the population engine runs central mechanisms, and the trusted shuffler (``exchange.kind = "permute"``) that
+resampling is compared with.
 
-Own data (``data.csv``, or arrays) is played without a seed unless one is given: every coin then comes from the
-operating system, and what is public (which rows are held out, where KMeans starts) from a seed that everybody knows.
-What such a run keeps may be shown to others, so it holds neither who asked whom nor what was worked out from the true
-labels of its peers.
+A user's table has no seed by default. Private random choices then come from the operating system, and public ones
+(held-out rows, the start of KMeans) from a fixed seed. The files of such a run may be shared. They contain no label
+requests, and no figure that was computed from the peers' true labels.
 
-Labels reach the engine, where each becomes one peer's own, and the two yardsticks of accuracy. Clustering, topology and
-planning see features and sizes only.
+True labels reach only the peers and the two baselines of accuracy. Clustering, topology and planning see features and
+sizes only.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What of a configuration can be seen to be impossible before anything is started."""
+"""Checks that refuse an impossible configuration before anything starts."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from p2p_labeldp.results import central_mechanisms as central
 
 ENGINES = ("processes", "virtual", "population")
 MAX_PROCESSES = 1500
-"""Peer processes that own data is played with: about 9 MiB each, and a round of some two minutes on two cores."""
+"""Largest number of peer processes for a user's table. Their round takes a few minutes on two cores."""
 
 
 def check_engine(engine: str) -> str:
@@ -49,7 +49,7 @@ def supported(config: Config, engine: str) -> None:
 
 
 def shareable(config: Config, own: OwnTable | None, seed: int | None) -> None:
-    """What a run of own data without a seed keeps may be shown to others."""
+    """Refuses to save a user's labels unchanged in a run without a seed, whose files may be shared."""
     if own is not None and seed is None and config.mechanism.kind == "none":
         raise ConfigurationError(
             "'none' given, which would keep the labels of own data as they are; another kind, or a seed, is needed",
@@ -58,7 +58,7 @@ def shareable(config: Config, own: OwnTable | None, seed: int | None) -> None:
 
 
 def flip(config: Config, num_classes: int) -> None:
-    """A flip probability can be judged when the number of classes is known."""
+    """Checks the flip probability against the number of classes."""
     flip = config.mechanism.flip_probability
     most = randomized_response.largest_flip(num_classes)
     if flip is not None and flip > most:
@@ -68,7 +68,7 @@ def flip(config: Config, num_classes: int) -> None:
 
 
 def rows(config: Config, peers: int, engine: str) -> None:
-    """Own data comes in sizes that nobody chose for the clusters at hand."""
+    """Checks that a user's table has enough rows for the clusters, and not too many for the engine."""
     least, count = config.clusters.minimum_size, config.clusters.count
     if peers < least:
         raise ConfigurationError(

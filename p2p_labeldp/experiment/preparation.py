@@ -1,7 +1,7 @@
-"""All that can find an experiment impossible: its data, clustering, pace and terms. Starts nothing and keeps nothing.
+"""Loads and clusters the data, and chooses the parameters of the round. Starts no process and writes no file.
 
-Clustering, topology and planning see features and sizes only. What is public (which rows are held out, where KMeans
-starts) comes from the seed of the study, and without one from a seed that everybody knows.
+Clustering, topology and planning see features and sizes only. Public random choices come from the seed of the run, or
+from ``PUBLIC_SEED`` if it has none.
 """
 
 from __future__ import annotations
@@ -38,15 +38,15 @@ from p2p_labeldp.results import central_mechanisms as central
 from p2p_labeldp.results import feature_sums
 
 PUBLIC_SEED = 0
-"""Of what a deployment does with public data alone: which rows are held out, where KMeans starts."""
+"""Seed of public random choices: which rows are held out, and where KMeans starts."""
 _GRAPH_PEERS = 20_000
-"""Peers up to which the population engine, which needs no graph, builds it all the same (in a second), so that what is
-impossible elsewhere is impossible there. A file is always read."""
+"""Up to so many peers, the population engine builds the graph of first contacts although it needs none. It then refuses
+the same graphs as the other engines. A graph in a file is always read."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Prepared:
-    """An experiment that can be played.
+    """An experiment that is ready to run.
 
     Args:
         config: Its configuration.
@@ -54,12 +54,12 @@ class Prepared:
         split: The data.
         clusters: Cluster of each peer, shape (n,).
         sizes: Members of each cluster, shape (count,).
-        study: What the engines are given.
+        study: Input of the engines.
         pace: The lengths of the round's phases.
-        seconds: What it took to prepare.
+        seconds: Duration of the preparation.
         mechanism: The mechanism; None where labels are resampled.
-        public_seed: Of what is done with features alone, and of learning.
-        notes: How own data was read, and what to beware of.
+        public_seed: Seed of the split, the clustering and the training.
+        notes: How a user's table was read, with warnings.
         reading: How the columns of a user's table were read; None for other data.
     """
 
@@ -96,16 +96,16 @@ def prepare(
     public_seed: int = PUBLIC_SEED,
     clustered: Clustered | None = None,
 ) -> Prepared:
-    """Everything before the round. Starts no process and keeps nothing.
+    """Prepares a round. Starts no process and writes no file.
 
     Args:
         config: What to run.
         engine: One of ``ENGINES``.
-        seed: Of the study, 0 to 2^64 - 1; None takes coins from the operating system.
-        table: Own data, in place of what the configuration names.
-        data_directory: Where the files of image sets are; by default as ``datasets.files`` says. No part of the
-            configuration: results from different places are one result.
-        public_seed: Of what is done with features alone, where there is no ``seed``.
+        seed: Seed of the run, 0 to 2^64 - 1; None takes random values from the operating system.
+        table: A user's table, in place of the configured data.
+        data_directory: Directory of the image sets; ``datasets.files`` has the default. It is not in the configuration,
+            because it must not change its hash.
+        public_seed: Seed of public random choices, if there is no ``seed``.
         clustered: The clusters of the same rows with the same configuration and seed, if they are known already.
 
     Raises:
@@ -206,7 +206,7 @@ def _masking(mechanism: MaskedCounts, sizes: npt.NDArray[np.int64], engine: str)
 
 @lru_cache(maxsize=4)
 def _read(data: Data, version: tuple[int, int]) -> OwnTable:
-    """``version``, of the file, keeps a changed one from being taken for what it was."""
+    """Reads a table. ``version`` is part of the cache's key, so that a changed file is read again."""
     assert data.csv is not None
     assert data.label is not None
     choices = Choices(
@@ -236,7 +236,7 @@ def own_table(config: Config) -> OwnTable | None:
 
 
 def split_of(config: Config, *, seed: int, table: OwnTable | None = None, data_directory: str | None = None) -> Split:
-    """The data of a configuration, or a table, shared out."""
+    """Splits the configured data, or a table, into training and held-out rows."""
     own, share, peers = table or own_table(config), config.data.test_share, config.data.peers
     if own is not None:
         return own.split(seed=seed, test_share=share, peers=peers)
@@ -259,7 +259,7 @@ def fit_clusters(config: Config, split: Split, *, seed: int) -> clustering.Clust
 
 
 def minimum_size(config: Config) -> int:
-    """The least cluster that takes part: what the clustering is merged to, or the peers' own limit if that is more."""
+    """Returns the smallest size with which a cluster takes part: the configured one, or the peers' limit if larger."""
     return max(config.clusters.minimum_size, config.policy.minimum_size)
 
 

@@ -1,7 +1,6 @@
 """The round of an experiment on one of three engines: processes, the virtual network, or arrays.
 
-The population engine takes the place of a network, of nothing else. It alone plays what no peer can: the trusted
-shuffler that resampling is compared with, and the mechanisms of ``central``, which take the place of the exchange.
+The population engine also runs the trusted shuffler and the central mechanisms, which peers cannot run.
 """
 
 from __future__ import annotations
@@ -36,14 +35,14 @@ from p2p_labeldp.results.statement import Basis, Engine
 
 
 class Progress(Protocol):
-    """What is told while an experiment runs. Calls come from one thread, in this order."""
+    """Receives the progress of an experiment. Calls come from one thread, in this order."""
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """The round begins."""
         ...
 
     def happened(self, fact: Fact) -> None:
-        """A fact arrived, on the engine that has them as they happen."""
+        """An event arrived. Only the engine with processes passes events on during the round."""
         ...
 
     def learning(self) -> None:
@@ -52,7 +51,7 @@ class Progress(Protocol):
 
 
 class Silence:
-    """Progress that nobody watches."""
+    """Ignores all progress."""
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None: ...
     def happened(self, fact: Fact) -> None: ...
@@ -61,7 +60,7 @@ class Silence:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Played:
-    """What any engine gives back."""
+    """Result of a round on any engine."""
 
     facts: Iterable[Fact]
     outcomes: dict[str, int]
@@ -72,12 +71,12 @@ class Played:
     bytes: int | None = None
     evidence: Evidence | None = None
     keys: Keys | None = None
-    """The learner's, where it has any that nobody else has."""
+    """The learner's keys; None on engines without secret keys."""
     counted: Sequence[Counted] = ()
 
 
 def play(prepared: Prepared, progress: Progress) -> Played:
-    """The round, on the engine that was chosen. They are given the same, and what they give back is treated alike."""
+    """Runs the round on the chosen engine."""
     return _population(prepared) if prepared.engine == "population" else _peers(prepared, progress)
 
 
@@ -128,7 +127,7 @@ def _account_for_plans(prepared: Prepared) -> None:
 
 
 def basis_of(prepared: Prepared, played: Played) -> Basis:
-    """What a statement about the round is made of."""
+    """Returns the data that the round's statement needs."""
     return Basis(
         engine=Engine(prepared.engine),
         num_classes=len(prepared.split.label_space),
@@ -159,7 +158,7 @@ def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
 
 
 def _launcher() -> Any:
-    """The one engine that needs an HTTP library, which takes half a second to import."""
+    """Imports the engine with processes. Only it needs aiohttp, which takes half a second to import."""
     return import_module("p2p_labeldp.engines.processes.launcher")
 
 
@@ -206,7 +205,7 @@ def _population(prepared: Prepared) -> Played:
 
 
 def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) -> Played:
-    """Everybody's label, released in one place. Nobody abstains: nobody depends on mates."""
+    """Releases all labels at once. No peer abstains, because none waits for another."""
     began, study = time.monotonic(), prepared.study
     if isinstance(mechanism, MaskedFeatureSums):
         labels = feature_sums.model_labels(mechanism, study.features, study.labels, seed=study.seed)
@@ -233,7 +232,7 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _CentralFacts:
-    """Made as they are read."""
+    """Creates the events while they are read."""
 
     played: central.Play
 
@@ -243,7 +242,7 @@ class _CentralFacts:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _PopulationFacts:
-    """Made as they are read: a million peers are four million facts."""
+    """Creates the events while they are read, because a million peers have four million."""
 
     played: population.Round
     taking_part: npt.NDArray[np.bool_]
@@ -259,7 +258,7 @@ class _PopulationFacts:
 
 
 Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
-"""The labels of one cluster, shape (s,), to those that its members report."""
+"""Maps the true labels of one cluster, shape (s,), to the labels that its members report."""
 
 
 def released(prepared: Prepared, release: Release) -> Noisy:

@@ -1,4 +1,4 @@
-"""A run in a directory of its own, with the statement that others can check."""
+"""Runs an experiment, and saves it with a statement that others can check."""
 
 from __future__ import annotations
 
@@ -45,16 +45,16 @@ _VERSIONED = ("numpy", "scipy", "scikit-learn", "networkx", "msgspec", "cryptogr
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Run:
-    """What came of an experiment.
+    """A finished experiment.
 
     Args:
         result: The summary.
-        facts: Everything that happened; can be gone through more than once.
-        noisy: What the learner may learn from.
+        facts: All events; they can be read more than once.
+        noisy: The reports.
         config: The configuration.
-        basis: What else its statement is made of.
+        basis: Further data for its statement.
         model: Fitted to ``noisy``; None if there are no reports.
-        yardsticks: Works out what ``yardsticks`` does; where this machine holds no true labels, None.
+        yardsticks: Computes the two baselines of accuracy; None if this computer has no true labels.
         reading: How the columns of a user's table were read; None for other data.
     """
 
@@ -78,15 +78,15 @@ def run(
     data_directory: str | None = None,
     clustered: Clustered | None = None,
 ) -> Run:
-    """Prepares an experiment, plays its round, trains and measures.
+    """Prepares an experiment, runs its round, trains a model and measures it.
 
     Args:
         config: What to run.
         engine: ``processes``, ``virtual`` or ``population``.
-        seed: Of the study. The same one gives the same transcript, reports and accuracy on every engine. None, for own
-            data, gives another round every time.
-        progress: Is told how far it is.
-        table: Own data, in place of what the configuration names.
+        seed: The same seed gives the same transcript, reports and accuracy on every engine. None gives another round
+            each time.
+        progress: Receives the progress.
+        table: A user's table, in place of the configured data.
         data_directory: As in ``prepare``.
         clustered: As in ``prepare``.
 
@@ -152,12 +152,12 @@ def run(
 def accuracy(
     config: Config, *, seed: int, release: Release | None = None, table: OwnTable | None = None
 ) -> tuple[Accuracy, list[int]]:
-    """How well models do after a round on the population engine, and the sizes of its clusters. Nothing is accounted.
+    """Returns the accuracy after a round on the population engine, and the cluster sizes. Computes no guarantee.
 
     Args:
         config: What to run.
-        seed: Of the study.
-        release: In place of the engine.
+        seed: Seed of the run.
+        release: A function that replaces the engine.
         table: A user's table, in place of the configuration's data.
 
     Raises:
@@ -169,7 +169,7 @@ def accuracy(
 
 
 def versions() -> dict[str, str]:
-    """Of everything a result depends on."""
+    """Returns the versions of the software that a result depends on."""
     found = {name.replace("-", "_"): metadata.version(name) for name in _VERSIONED}
     return {"p2p_labeldp": p2p_labeldp.__version__, "python": platform.python_version(), **found}
 

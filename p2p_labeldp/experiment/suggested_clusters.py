@@ -1,11 +1,12 @@
-"""How many clusters for somebody's table, and the noise that follows. Reads features and sizes: labels are no argument.
+"""Suggests the number of clusters for a user's table, and computes their noise. It reads no label.
 
-More clusters keep the labels within one alike, fewer make larger clusters, which need less noise. The number is
-0.65 sqrt(n), and more where clusters would have above 150 members (300 if there are more than two classes): larger ones
-take the accountant seconds each. That is about 30 members at n = 455 and 60 at 1,437. It is what did well on the data
-sets that come with the package (digits-10 at epsilon 1, n = 1,437: 1, 5, 10, 15, 20, 30, 60 clusters give .11, .41,
-.55, .62, .67, .64, .59), and so small that every cluster can have its least size. Trying several and keeping the best
-would look at the labels.
+With more clusters, the labels in each are more alike. With fewer, clusters are larger and need less noise. The
+suggestion is 0.65 sqrt(n) clusters: about 30 members each at n = 455, and 60 at 1,437. There are more if clusters would
+exceed 150 members (300 with more than two classes), because planning larger ones is slow. There are fewer if a cluster
+would be below the minimum size.
+
+This rule did well on the bundled data sets. On digits-10 at epsilon 1, the accuracy with 1, 5, 10, 15, 20, 30 and 60
+clusters is .11, .41, .55, .62, .67, .64 and .59. Choosing the best number for a user's table would use its labels.
 
 Masked counts have the same noise in every count, whatever the size of the cluster. Smaller clusters mix fewer classes.
 So clusters have ten times as many members as the noise has scale, and at least 20, if that makes more clusters than
@@ -33,18 +34,18 @@ MOST_MEMBERS, MOST_MEMBERS_OF_CLASSES = 150, 300
 MEMBERS_BY_SCALE, LEAST_COUNTED = 10, 20
 """Members of a cluster whose labels are counted: by scale of the noise, and at least."""
 MUCH = 0.8
-"""Of the largest flip there is: beyond it a label hardly says more than a coin."""
+"""Share of the largest possible flip probability above which a flipped label is almost pure noise."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Suggestion:
-    """Clusters, and what they ask for.
+    """Suggested clusters, and the noise that they need.
 
     Args:
         count: Clusters to ask KMeans for.
         sizes: Members of each after merging, ascending.
         flips: The largest and the smallest flip probability of a cluster; it does not only fall with the size.
-        largest_flip: (K - 1)/K, which tells nothing.
+        largest_flip: (K - 1)/K, at which a flipped label is pure noise.
         fitted: The clustering and the cluster of each row, for a run of the same rows.
     """
 
@@ -67,10 +68,10 @@ def count_for(
 
     Args:
         rows: Training rows.
-        minimum_size: Of a cluster.
+        minimum_size: Smallest size of a cluster.
         num_classes: K.
         kind: ``mechanism.kind``.
-        target_epsilon: Of masked counts. It does not matter for other mechanisms.
+        target_epsilon: Epsilon of masked counts. It does not matter for other mechanisms.
     """
     most = MOST_MEMBERS if num_classes == 2 else MOST_MEMBERS_OF_CLASSES
     count = max(round(FACTOR * math.sqrt(rows)), rows // most)
@@ -90,15 +91,15 @@ def suggest(
     seed: int,
     kind: str = "resampling",
 ) -> Suggestion:
-    """Looks at the features of training rows.
+    """Suggests clusters for the features of the training rows.
 
     Args:
         features: Shape (n, d).
         num_classes: K.
         target_epsilon: Against the learner alone, at 1/s^2.
         tolerated_loss: As in a run.
-        minimum_size: Of a cluster.
-        seed: Of KMeans.
+        minimum_size: Smallest size of a cluster.
+        seed: Seed of KMeans.
         kind: ``mechanism.kind``.
 
     Raises:

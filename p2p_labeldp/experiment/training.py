@@ -21,7 +21,7 @@ TRIED_ROWS = 20_000  # held-out rows that another mechanism is tried on
 
 
 def fit(prepared: Prepared, noisy: Noisy) -> Any:
-    """Fitted to the reports; None if there are none."""
+    """Returns a model fitted to the reports; None if there are none."""
     return _fitted(prepared, noisy.features, noisy.labels, noisy.targets) if len(noisy.labels) else None
 
 
@@ -52,14 +52,14 @@ def accuracy_of(prepared: Prepared, model: Any) -> Accuracy:
 
 
 def yardsticks(prepared: Prepared) -> tuple[float, float]:
-    """Accuracy of a model of the peers' true labels, and of always saying the commonest. READS THEM: not private."""
+    """Returns the accuracy of training on true labels, and of always predicting the commonest. Neither is private."""
     split = prepared.split
     model = _fitted(prepared, split.train_features, split.train_labels)
     return measured(prepared, model), erm.majority(split.train_labels, split.test_labels, label_space=split.label_space)
 
 
 def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, float]) -> Verdict | None:
-    """Whether the model is of any use; None without a model. Of true labels, it reads only those held out."""
+    """Judges whether the model is useful; None without a model. Reads true labels of held-out rows only."""
     split = prepared.split
     if model is None or not len(split.test_labels):
         return None

@@ -1,14 +1,13 @@
-"""One run's result, and the directory that keeps it.
+"""The result of a run.
 
-A result is a value: what was run (configuration hash, seed, versions), how the round ended for its peers, what each
-cluster's roster promises, how well a model trained on the reports does, and what it took. Scripts rely on the names of
-its fields. As JSON an infinity is the string ``"inf"``, since JSON has no number for it; NaN is no result at all.
+It has the settings (configuration hash, seed, versions), the peers' outcomes, the guarantees, the model's accuracy and
+the costs. Scripts rely on the names of its fields. In JSON, infinity is the string ``"inf"``, and NaN is refused.
 
 A run's directory holds
 
-- ``result.json``: the result, written last: where it is, the rest is whole
-- ``facts.jsonl``: what happened, a fact a line (``facts.decode`` reads one)
-- ``noisy.csv``: the mechanism's output, a row a report: the features, ``cluster``, and ``label``, an index into the
+- ``result.json``: the result, written last, so that it shows that the run is complete
+- ``facts.jsonl``: the events, one per line (``events.decode`` reads one)
+- ``noisy.csv``: the mechanism's output, one row per report: the features, ``cluster``, and ``label``, an index into the
   classes of the data set. Training on it, however often, costs no further privacy
 - ``config.json``: the configuration, every default written out; its SHA-256 is the result's ``config_hash``
 - what ``statement`` adds: ``guarantee.json``, and ``evidence.json`` where there is any
@@ -32,55 +31,54 @@ from p2p_labeldp.results.verdict import Verdict
 
 
 class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
-    """What the roster of one cluster promises its members."""
+    """Guarantee for the members of one cluster."""
 
     id: int
     """Number of the cluster."""
     size: int
     """s, members of the roster."""
     flip_probability: float | None
-    """Probability that a member's label was flipped before it was told; null where it depends on the cluster."""
+    """Probability that a member's label was flipped; null if the mechanism has no single such number."""
     epsilon: float
-    """Upper bound against the learner alone, at ``delta``, whoever of the roster fails to answer; infinite without
-    privacy."""
+    """Upper bound against the learner alone at ``delta``, whichever members fail to answer; infinite without privacy.
+    """
     delta: float
-    """1/s^2; 0 of a mechanism in one place."""
+    """1/s^2 if members exchange labels, the configured value for masked feature sums, otherwise 0."""
     local_epsilon: float
-    """ln((1 - f)(K - 1)/f): against a learner with everybody else on its side, at delta = 0. Infinite where a curator
-    sees the labels."""
+    """Upper bound against the learner with all other members; ln((1 - f)(K - 1)/f) for flipped labels. It holds at
+    delta = 0, except for masked feature sums. Infinite if a curator sees the labels."""
 
 
 class ViewResult(msgspec.Struct, frozen=True, kw_only=True):
-    """What one party can learn of a label, in the worst of the clusters."""
+    """Guarantee against one adversary, in the worst cluster."""
 
     view: str
-    """``learner`` (alone), ``learner+1`` (with a mate that follows the protocol and keeps logs), ``learner+all`` (with
-    everyone else), ``mates`` (without the learner), ``curator`` (who is trusted with the labels)."""
+    """``learner`` (alone), ``learner+T`` (with T colluding members), ``learner+all`` (with all others), ``mates``
+    (members without the learner) or ``curator``."""
     epsilon: float
     """Upper bound at ``delta``; infinite without privacy."""
     delta: float
-    """Where ``epsilon`` holds: 1/s^2 for the learner alone; for a coalition the probability of its asking the victim
-    comes on top."""
+    """Delta of ``epsilon``. In resampling, a coalition's includes the probability that it selects the protected peer.
+    """
     method: str
-    """How it was found; ``bound`` where it may be more than is learnt."""
+    """Method of calculation. With ``bound``, the exact epsilon may be smaller."""
 
 
 class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """Share of held-out rows that a model labels rightly."""
+    """Share of held-out rows whose label a model predicts."""
 
     private: float | None
-    """Of the model trained on the reports; null if there were none."""
+    """Accuracy of the model trained on the reports; null if there were none."""
     non_private: float | None
-    """Of the same model trained on the true labels; null where these are nobody's to look at: in a deployment, and in
-    a run of own data without a seed."""
+    """Accuracy of the same model trained on true labels; null in a deployment and in a run without a seed."""
     majority: float | None
-    """Of always saying the commonest true label; null likewise."""
+    """Accuracy of always predicting the commonest true label; null in the same cases."""
     held_out: int | None = None
-    """How many rows that is a share of; left out of results that do not tell."""
+    """Number of held-out rows; missing in older results."""
 
 
 class ReportedLabel(msgspec.Struct, frozen=True, kw_only=True):
-    """One report: whose it is, and the flipped label, of some mate, in it."""
+    """One report: its sender, and the flipped label of a random member."""
 
     peer: int | str
     cluster: int
@@ -91,61 +89,60 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """One run."""
 
     peers: int
-    """How many took part."""
+    """Number of peers."""
     outcomes: dict[str, int]
-    """How the round ended, for how many peers; outcomes that nobody had are left out."""
+    """Number of peers with each outcome that occurred."""
     clusters: list[ClusterResult]
-    """By id, those that got a roster."""
+    """Clusters with a roster, ordered by id."""
     views: list[ViewResult]
-    """Who learns what, whichever the cluster; empty if none got a roster."""
+    """Weakest guarantee against each adversary; empty if there was no roster."""
     accuracy: Accuracy
-    """Of the models."""
+    """Accuracy of the private model and the baselines."""
     seconds: dict[str, float]
     """Length of each phase, and ``total``. The phases of a round on the virtual engine are those of its virtual clock;
     ``total`` is always real time."""
     messages: int | None
     """Messages sent, requests and replies; null where there are none."""
     bytes: int | None
-    """Their bytes on the wire; null where there is no wire."""
+    """Size of the messages; null without a real network."""
     config_hash: str
     """SHA-256 of the configuration."""
     seed: int | None
-    """Every coin's, in a study; null otherwise. Who knows it knows every label's flip."""
+    """Seed of all random choices, or null. Anyone who knows it can compute every flip."""
     versions: dict[str, str]
-    """Of this package, Python and what it computed with."""
+    """Versions of this package, Python and the libraries."""
     complete: bool = True
     """False if the round was ended before its time; what was reported until then counts."""
     unverified: bool = False
-    """Whether the data are not the published ones; left out unless they are not."""
+    """Whether the data differ from the published data set; left out if false."""
     reports: list[ReportedLabel] | None = None
-    """By peer; left out unless asked for."""
+    """All reports, ordered by peer; only with ``output.reports``."""
     notes: list[str] = []
-    """Of own data: how it was read, and what to beware of. None of them depends on who has which label."""
+    """How a user's table was read, with warnings. No note depends on which row has which label."""
     verdict: Verdict | None = None
     """Whether the private model is of any use; left out if none was trained."""
     groups: list[ClusterResult] = []
     """Rosters of peers that added up masked counts; otherwise left out. ``clusters`` then has the summed members."""
     sums: list[list[int]] = []
-    """Of masked counts: the noisy count of each class, in the order of ``clusters``; otherwise left out."""
+    """Noisy count of each class, in the order of ``clusters``; only with masked counts."""
 
     @property
     def study(self) -> bool:
-        """Whether the coins came from a seed: then nothing is private, whatever the epsilons say of other runs."""
+        """Whether the run had a seed. Then it has no privacy, and its epsilons describe a run without one."""
         return self.seed is not None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Noisy:
-    """The mechanism's output: what the learner may learn from, a row a report, ordered by peer.
+    """The mechanism's output, on which the learner trains: one row for each report, ordered by peer.
 
     Args:
-        peers: Who reported, shape (m,).
+        peers: Senders of the reports, shape (m,).
         clusters: Their clusters, shape (m,).
         features: Their features, shape (m, d).
-        labels: The flipped label of some mate of theirs, or their own noisy label, shape (m,), an index into the label
-            space.
+        labels: Noisy labels as indices into the label space, shape (m,).
         targets: Soft targets of a corrected loss, shape (m, K); None where the loss is the ordinary one.
-        names: Of the features, if they have names.
+        names: Names of the features, if they have any.
         counts: Noisy number of members of each class in each cluster, shape (C, K); None unless the mechanism is
             ``masked_counts``.
     """
@@ -159,13 +156,13 @@ class Noisy:
     counts: npt.NDArray[np.int64] | None = None
 
     def reports(self) -> list[ReportedLabel]:
-        """As the result lists them."""
+        """Returns the reports as a result lists them."""
         columns = zip(self.peers, self.clusters.tolist(), self.labels.tolist(), strict=True)
         return [ReportedLabel(peer=peer, cluster=cluster, label=label) for peer, cluster, label in columns]
 
 
 def count_outcomes(facts: Iterable[Fact], peers: int) -> dict[str, int]:
-    """How the round ended for ``peers`` peers. Of whom no end is known, it failed."""
+    """Counts the outcomes of ``peers`` peers. A peer without a known outcome counts as failed."""
     ends: dict[Name, str] = {}
     for fact in facts:
         if isinstance(fact, Ended):
