@@ -35,6 +35,7 @@ MINIMUM_BLOCKS = {
     "docs/architecture.md": 1,
     "docs/deployment.md": 2,
     "docs/guarantees.md": 1,
+    "docs/masked-sums.md": 3,
     "docs/mechanisms.md": 4,
     "docs/python.md": 5,
     "docs/rounds.md": 2,
