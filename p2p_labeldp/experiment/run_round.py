@@ -1,14 +1,13 @@
 """The round of an experiment on one of three engines: processes, the virtual network, or arrays.
 
-The population engine takes the place of a network, of nothing else. It alone plays what no peer can: the trusted
-shuffler that resampling is compared with, and the mechanisms of ``central``, which take the place of the exchange.
+The population engine also runs the trusted shuffler and the central mechanisms, which peers cannot run.
 """
 
 from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from importlib import import_module
 from typing import Any, Protocol
@@ -21,26 +20,29 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import population, virtual
 from p2p_labeldp.engines.interface import Played as EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
-from p2p_labeldp.events import Committed, Ended, Fact, Outcome, Reason
+from p2p_labeldp.events import Committed, Counted, Ended, Fact, Outcome, Reason
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.interface import LabelMechanism
+from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
+from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.network.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import feature_sums
 from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.result import Noisy, count_outcomes
 from p2p_labeldp.results.statement import Basis, Engine
 
 
 class Progress(Protocol):
-    """What is told while an experiment runs. Calls come from one thread, in this order."""
+    """Receives the progress of an experiment. Calls come from one thread, in this order."""
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """The round begins."""
         ...
 
     def happened(self, fact: Fact) -> None:
-        """A fact arrived, on the engine that has them as they happen."""
+        """An event arrived. Only the engine with processes passes events on during the round."""
         ...
 
     def learning(self) -> None:
@@ -49,7 +51,7 @@ class Progress(Protocol):
 
 
 class Silence:
-    """Progress that nobody watches."""
+    """Ignores all progress."""
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None: ...
     def happened(self, fact: Fact) -> None: ...
@@ -58,7 +60,7 @@ class Silence:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Played:
-    """What any engine gives back."""
+    """Result of a round on any engine."""
 
     facts: Iterable[Fact]
     outcomes: dict[str, int]
@@ -69,11 +71,12 @@ class Played:
     bytes: int | None = None
     evidence: Evidence | None = None
     keys: Keys | None = None
-    """The learner's, where it has any that nobody else has."""
+    """The learner's keys; None on engines without secret keys."""
+    counted: Sequence[Counted] = ()
 
 
 def play(prepared: Prepared, progress: Progress) -> Played:
-    """The round, on the engine that was chosen. They are given the same, and what they give back is treated alike."""
+    """Runs the round on the chosen engine."""
     return _population(prepared) if prepared.engine == "population" else _peers(prepared, progress)
 
 
@@ -90,6 +93,7 @@ def _peers(prepared: Prepared, progress: Progress) -> Played:
         bytes=played.bytes,
         evidence=played.collected.evidence,
         keys=Keys(played.collected.identity) if played.collected.identity else None,
+        counted=played.collected.counted,
     )
 
 
@@ -102,7 +106,7 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
     accounting = threading.Thread(target=_account_for_plans, args=(prepared,), daemon=True)
 
     def happened(fact: Fact) -> None:
-        if isinstance(fact, Committed) and accounting.ident is None:
+        if isinstance(fact, Committed) and accounting.ident is None and prepared.mechanism is None:
             accounting.start()
         progress.happened(fact)
 
@@ -123,7 +127,7 @@ def _account_for_plans(prepared: Prepared) -> None:
 
 
 def basis_of(prepared: Prepared, played: Played) -> Basis:
-    """What a statement about the round is made of."""
+    """Returns the data that the round's statement needs."""
     return Basis(
         engine=Engine(prepared.engine),
         num_classes=len(prepared.split.label_space),
@@ -134,10 +138,19 @@ def basis_of(prepared: Prepared, played: Played) -> Basis:
 
 
 def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
+    """Returns the learner's reports as arrays. With masked counts, a report's target is its cluster's distribution."""
     reports, width = collected.reports, prepared.study.features.shape[1]
+    clusters, counts, targets = np.array([report.cluster for report in reports], dtype=np.int64), None, None
+    if collected.counted:
+        counts = np.zeros((len(prepared.sizes), len(prepared.split.label_space)), dtype=np.int64)
+        for one in collected.counted:
+            counts[one.cluster] = one.counts
+        targets = nearest_distributions(counts, np.bincount(clusters, minlength=len(counts)))[clusters]
     return Noisy(
         peers=[report.peer for report in reports],
-        clusters=np.array([report.cluster for report in reports], dtype=np.int64),
+        clusters=clusters,
+        counts=counts,
+        targets=targets,
         features=np.array([report.features for report in reports], dtype=np.float64).reshape(len(reports), width),
         labels=np.array([report.label for report in reports], dtype=np.int64),
         names=prepared.split.feature_names,
@@ -145,7 +158,7 @@ def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
 
 
 def _launcher() -> Any:
-    """The one engine that needs an HTTP library, which takes half a second to import."""
+    """Imports the engine with processes. Only it needs aiohttp, which takes half a second to import."""
     return import_module("p2p_labeldp.engines.processes.launcher")
 
 
@@ -191,10 +204,14 @@ def _population(prepared: Prepared) -> Played:
     )
 
 
-def _central(prepared: Prepared, mechanism: LabelMechanism) -> Played:
-    """Everybody's label, released in one place. Nobody abstains: nobody depends on mates."""
+def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) -> Played:
+    """Releases all labels at once. No peer abstains, because none waits for another."""
     began, study = time.monotonic(), prepared.study
-    played = central.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
+    if isinstance(mechanism, MaskedFeatureSums):
+        labels = feature_sums.model_labels(mechanism, study.features, study.labels, seed=study.seed)
+        played = central.CentralRelease(mechanism=mechanism, clusters=prepared.clusters, labels=labels, targets=None)
+    else:
+        played = central.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
     return Played(
         facts=_CentralFacts(played=played),
         outcomes={Outcome.REPORTED.value: len(study)},
@@ -208,13 +225,14 @@ def _central(prepared: Prepared, mechanism: LabelMechanism) -> Played:
             names=prepared.split.feature_names,
             counts=played.counts,
         ),
+        counted=played.counted(),
         seconds={"round": time.monotonic() - began},
     )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _CentralFacts:
-    """Made as they are read."""
+    """Creates the events while they are read."""
 
     played: central.Play
 
@@ -224,7 +242,7 @@ class _CentralFacts:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _PopulationFacts:
-    """Made as they are read: a million peers are four million facts."""
+    """Creates the events while they are read, because a million peers have four million."""
 
     played: population.Round
     taking_part: npt.NDArray[np.bool_]
@@ -240,7 +258,7 @@ class _PopulationFacts:
 
 
 Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
-"""The labels of one cluster, shape (s,), to those that its members report."""
+"""Maps the true labels of one cluster, shape (s,), to the labels that its members report."""
 
 
 def released(prepared: Prepared, release: Release) -> Noisy:

@@ -61,7 +61,7 @@ def _due(result: Result) -> Iterator[Caution]:
             " publishes one person's label. This mechanism does not do that. Larger clusters make delta smaller.",
         )
     small = [cluster for cluster in result.clusters if cluster.size < SMALL_CLUSTER and cluster.delta > 0]
-    if small:
+    if small and any(cluster.flip_probability is not None for cluster in small):
         least = min(cluster.size for cluster in small)
         yield Caution(
             code="small-clusters",
@@ -69,7 +69,13 @@ def _due(result: Result) -> Iterator[Caution]:
             f" smallest has {least}. Small clusters protect less.",
         )
     weaker = [view for view in result.views if _weaker(view, learner)]
-    if weaker:
+    if weaker and "mates" not in views:  # masked sums, in which members forward no labels
+        yield Caution(
+            code="coalitions",
+            text="The noise allows for the number of malicious participants that the table states. With more of them,"
+            " or if anyone may join, only its last line holds. One malicious participant can falsify the sums.",
+        )
+    elif weaker:
         yield Caution(
             code="coalitions",
             text="The guarantee against the learner alone does not hold if other participants or an observer of the"
