@@ -129,6 +129,8 @@ async def serve(
                     break
             for wait in waits:
                 wait.cancel()
+            if server.broken:  # a result would end the round and erase its state; the same command has to continue it
+                await server.finished()
             server.stop()
         finally:
             await server.close()

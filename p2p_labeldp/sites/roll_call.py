@@ -44,7 +44,7 @@ class Direct(IntEnum):
 
 SEEN = {
     Direct.ANSWERED: "were told that it does not wait in the lobby",
-    Direct.NO_PORT: "have no address of it (--listen)",
+    Direct.NO_PORT: "cannot call it directly (no --listen)",
     Direct.REFUSED: "found that nothing listens on {}",
     Direct.SILENT: "had no answer from {} (firewall?)",
     Direct.UNSIGNED: "were answered at {} by another computer, study or proxy",

@@ -43,8 +43,10 @@ async def take_part(
     invitation, keys = state.sites.invitation, state.keys
     study, peers = invitation.study, tuple((row.keys.peer_id, row.cluster) for row in state.rows)
     async with AsyncExitStack() as stack:
-        services = zip((study.learner, *study.relays), (invitation.learner, *invitation.relays), strict=True)
+        services = [(study.learner, invitation.learner), *zip(study.relays, invitation.relays, strict=True)]
         learner, *relays = [await stack.enter_async_context(ServiceClient(*one, keys)) for one in services]
+        # Their own clients: otherwise two sites could use all connections for letters that neither of them fetches.
+        mailboxes = [await stack.enter_async_context(ServiceClient(*one, keys)) for one in services[1:]]
         client = await stack.enter_async_context(HttpClient())
         application = Application(invitation.digest, name, keys.sealing_public, place, peers)
         site = Site(state, application, learner=learner, relays=relays, client=client, say=say)
@@ -52,7 +54,7 @@ async def take_part(
         if place is not None:
             await site.routes.server.start(bind or place.host, place.port)
         try:
-            ending = await first_of(site.run(), stopped.wait(), *map(site.fetch, relays))
+            ending = await first_of(site.run(), stopped.wait(), *map(site.fetch, mailboxes))
         except PrivacyError as exc:
             return Ending(Exit.REFUSED, f"refused: {exc}. {site.labels()}. Tell the office")
         except OSError as exc:
@@ -100,13 +102,13 @@ class Site:
             await asyncio.sleep(self._study.pulse / 10)
         await self.routes.fetch(relay)
 
-    def labels(self) -> str:
-        """Returns a sentence that says whether labels are spent."""
+    def labels(self, *, final: bool = False) -> str:
+        """Returns a sentence that says whether labels are spent. ``final``: the current round cannot become void."""
         state = self._state
+        if state.progress.now.opening is not None and not final:
+            return "Labels stay in the current round"
         if spent := state.spent():
             return f"{spent} of {counted(len(state.rows), 'label')} spent"
-        if state.progress.now.opening is not None and not state.progress.now.vote:
-            return "Labels reserved for the current round"
         return "Labels free for this study" if state.attempts() else "Labels free"
 
     async def run(self) -> Ending:
@@ -145,13 +147,14 @@ class Site:
         decision, proof = await self._decision(agreed)
         receipts = await peers.report(self._deliver) if decision else 0
         peers.discard()
+        labels = self.labels(final=True)
         if decision is False:
             void = progress.now.void | {agreed.opened.round_id.hex(): proof}
             progress.change(opening=None, vote=b"", void=void, attempts=state.attempts())
             self._show(f"the sites voted the round void: the learner has no report. {self.labels()}")
         elif receipts:
             reported = f"{receipts} of {counted(len(state.rows), 'row')}"
-            progress.change(ending=Ending(Exit.REPORTED, f"reported {reported}, with receipts. {self.labels()}"))
+            progress.change(ending=Ending(Exit.REPORTED, f"reported {reported}, with receipts. {labels}"))
         else:
             if decision is None:
                 why = "the study ended before this site saw enough votes"
@@ -160,7 +163,7 @@ class Site:
             else:
                 why += ", and the other sites reported"
             status = Exit.SPENT if state.spent() else Exit.FREE
-            progress.change(ending=Ending(status, f"no report: {why}. {self.labels()}. There is no further round"))
+            progress.change(ending=Ending(status, f"no report: {why}. {labels}. There is no further round"))
 
     async def _decision(self, agreed: Round) -> tuple[bool | None, tuple[bytes, ...]]:
         members = agreed.line_up.members

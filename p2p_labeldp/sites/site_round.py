@@ -33,7 +33,7 @@ from p2p_labeldp.sites.services import FAILURES
 from p2p_labeldp.sites.site_state import Row, SiteState
 
 NOWHERE = "site.invalid", 1  # address in peer records
-CHECK_SECONDS = 0.1
+CHECK_SECONDS = 0.2
 
 
 class SiteRound:
@@ -87,11 +87,18 @@ class SiteRound:
             await asyncio.gather(*(host.close() for host in hosts.values()))
 
     async def _watch(self) -> None:
+        """Returns at the closing deadline, until which others need the ready records; earlier without a roster."""
         while True:
-            for host in self._hosts.values():
+            busy = False
+            for peer_id, peer in self._peers.items():
+                host = self._hosts[peer_id]
                 if host.broken:
                     await host.finished()
-            if all(peer.state in (State.REPORTING, State.ENDED) for peer in self._peers.values()):
+                if peer.state is State.CLOSING and peer.my.closing.complete:
+                    host.hasten("closing")  # stores now that it may report, so that an outage does not cost the report
+                busy |= peer.state not in (State.REPORTING, State.ENDED)
+                busy |= peer.part is not None and host.now < peer.deadlines.closing
+            if not busy:
                 return
             await asyncio.sleep(CHECK_SECONDS)
 
@@ -134,6 +141,8 @@ class SiteRound:
                 return f"{line_up.sites.names(missing)} did not answer before the roster"
             heard = peer.directory.mates if peer.part is None else peer.part.closing.records
             silent |= {self._site_of[member] for member in line_up.rosters[peer.cluster] if member not in heard}
+        if silent == line_up.members:
+            return "no site finished the exchange; are the phases too short, or is a relay overloaded?"
         return f"{line_up.sites.names(silent)} did not finish the exchange" if silent else "answers were lost"
 
     async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:

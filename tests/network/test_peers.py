@@ -386,3 +386,18 @@ async def test_one_peer_of_a_process_requests_the_round_before_the_others(fails)
     ended = await asyncio.gather(*asking, return_exceptions=True)
     assert out == [0, 1, 2]
     assert [type(end) for end in ended] == [TimeoutError if fails else type(None), type(None), type(None)]
+
+
+async def test_a_learner_that_cannot_store_its_round_returns_no_result(tmp_path):
+    """With a result, the command would erase the state file, and with it the key of the remaining reports."""
+
+    class Full(Store):
+        def __call__(self, fact):
+            if self.facts():
+                raise OSError("No space left on device")
+            super().__call__(fact)
+
+    short = terms(deadlines=Deadlines(join=0.1, exchange=0.2, closing=0.3, report=0.4))
+    others = {"host": "127.0.0.1", "port": 0, "sink": id, "announce": id, "stopped": asyncio.Event()}
+    with _closing(Full(tmp_path / "state", peer_id="00")) as store, pytest.raises(OSError, match="No space"):
+        await serve(partial(asyncio.sleep, 0, short), keys=LEARNER, store=store, **others)

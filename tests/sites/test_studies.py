@@ -87,6 +87,16 @@ async def test_a_round_that_loses_a_site_is_repeated_without_it_and_with_the_sam
 
 
 @on_own_clock
+async def test_a_site_that_is_away_at_the_end_of_the_round_reports_when_it_returns():
+    study = Small(start=OF_THREE)
+    await study.run_to(2.9, THREE)
+    await study.crash("Lyon")
+    await asyncio.sleep(2 * PHASE)
+    study.start("Lyon")
+    assert await study.statuses(THREE) == [0] * 3
+
+
+@on_own_clock
 async def test_a_label_is_in_no_more_rounds_than_the_study_allows():
     study = Small(attempts=1, start=OF_THREE)
     await study.run_to(1.9, THREE)
@@ -208,3 +218,12 @@ async def test_reported_labels_are_not_released_again():
     Path("Graz/progress.json").write_text("{")
     with pytest.raises(ConfigurationError, match="is damaged"):
         site_state.confirmed(Path("Graz"), study.invitation)
+
+
+@on_own_clock
+async def test_sites_fetch_their_letters_while_all_their_other_connections_wait(monkeypatch):
+    monkeypatch.setattr("p2p_labeldp.sites.services.CONNECTIONS", 1)
+    study = Small(start=OF_THREE)
+    study.places.clear()
+    await study.assemble(THREE)
+    assert await study.statuses(THREE) == [0] * 3
