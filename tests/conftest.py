@@ -1,6 +1,7 @@
 """What tests of several packages share."""
 
 import asyncio
+import gc
 import re
 
 import numpy as np
@@ -49,6 +50,14 @@ def pytest_xdist_make_scheduler(config, log):
             return nodeid if "::test_commands_run[" in nodeid else super()._split_scope(nodeid)
 
     return ByFileOrPage(config, log) if config.getvalue("dist") == "loadfile" else None
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _short_collections():
+    """Keeps the objects of earlier files from the garbage collector. A pass over all of them would stop the peers that
+    run in this process, on a busy computer for longer than a phase."""
+    gc.collect()
+    gc.freeze()
 
 
 SIZES = (5, 12, 23, 40)  # unequal; the first is the least a cluster may have

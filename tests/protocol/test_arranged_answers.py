@@ -8,6 +8,8 @@ reports.
 import pytest
 
 from p2p_labeldp import randomness
+from p2p_labeldp.engines.phase_lengths import phases
+from p2p_labeldp.engines.virtual import VirtualNetwork, play
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.protocol.messages import Ask, GetRoster, Probe, Refusal
@@ -133,3 +135,30 @@ def test_without_probes_it_reports_its_own_label_and_no_other(study_of, arrangem
 def test_an_honest_round_reports_whomever_the_peer_selected(study_of):
     for seed in (*OWN[:2], *range(3)):
         assert set(honest(a_study(study_of, seed)).play().ends().values()) == {(Outcome.REPORTED, None)}
+
+
+@pytest.mark.parametrize("quorum", [0, 20])
+def test_all_report_although_one_peer_needs_600_ms_for_each_reply(study_of, monkeypatch, quorum):
+    """Its link is slow in both directions. The phases have their default lengths."""
+    answer, pace = VirtualNetwork._answer, phases(peers=20, engine="processes", cores=2)
+    deliver, slow = VirtualNetwork._deliver, {}
+
+    def note(network, node, send):
+        if node.machine.name == PEER or send.to.host == f"peer-{PEER}":
+            slow[node, send.send_id] = network.now + send.timeout
+        deliver(network, node, send)
+
+    def delayed(network, node, send_id, reply):
+        expiry = slow.get((node, send_id))
+        if expiry is None:
+            answer(network, node, send_id, reply)
+        elif network.now + 0.6 < expiry:
+            network.at(network.now + 0.6, answer, network, node, send_id, reply)
+        else:
+            network.at(expiry, network._fail, node, send_id, "timeout")
+
+    monkeypatch.setattr(VirtualNetwork, "_deliver", note)
+    monkeypatch.setattr(VirtualNetwork, "_answer", delayed)
+    terms = {"deadlines": pace.deadlines(), "gossip_period": pace.gossip_period, "quorum": quorum}
+    assert [len(play(study_of(seed=seed, sizes=(20,), **terms)).collected.reports) for seed in range(30)] == [20] * 30
+    assert slow
