@@ -24,6 +24,9 @@ KIND = "timetable"
 EXCHANGE_TIMES = 3.0
 LEAST_EXCHANGE_SECONDS = 1.0
 LEAST_LOCAL_EXCHANGE_SECONDS = 6.0  # if all peers share one machine, which can become busy at any time
+# Peers that share a process verify each record once for all, so they take their rosters much faster than they can send
+# their six requests. These need 9 ms of CPU time, in the first half of the phase.
+EXCHANGE_SECONDS_A_MEMBER = 0.02
 REPORT_TIMES, LEAST_REPORT_SECONDS = 0.4, 0.5
 
 
@@ -37,7 +40,9 @@ class Timetable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
 _decoder = msgspec.msgpack.Decoder(Timetable)
 
 
-def make(opened: OpenedManifest, *, now: float, delivery: float, keys: KeyRing) -> tuple[bytes, Deadlines] | None:
+def make(
+    opened: OpenedManifest, *, now: float, delivery: float, keys: KeyRing, members: int = 0
+) -> tuple[bytes, Deadlines] | None:
     """Signs a timetable. Returns None if it would not end every phase before the manifest does.
 
     Args:
@@ -45,10 +50,12 @@ def make(opened: OpenedManifest, *, now: float, delivery: float, keys: KeyRing) 
         now: Seconds after the opening.
         delivery: Seconds until every member had received its roster once: how fast all peers are together.
         keys: The learner's.
+        members: Number of members of all clusters.
     """
     latest = opened.manifest.deadlines
     least = LEAST_LOCAL_EXCHANGE_SECONDS if opened.manifest.study else LEAST_EXCHANGE_SECONDS
-    exchange = now + max(least, EXCHANGE_TIMES * delivery)
+    for_all = min(EXCHANGE_SECONDS_A_MEMBER * members, latest.exchange - latest.join)
+    exchange = now + max(least, for_all, EXCHANGE_TIMES * delivery)
     closing = exchange + latest.closing - latest.exchange
     report = closing + max(LEAST_REPORT_SECONDS, REPORT_TIMES * delivery)
     ends = Deadlines(join=now, exchange=exchange, closing=closing, report=report)

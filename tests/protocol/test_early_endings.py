@@ -241,3 +241,10 @@ class Misled:
             )
             message = Begin(keys.sign(timetable.KIND, msgspec.msgpack.encode(other)))
         return self._machine.receive(message, sender, now)
+
+
+def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_rosters_at_once(study_of):
+    """Peers that share a process do that. A thousand of them need 9 s of CPU time for their requests."""
+    parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
+    made = partial(timetable.make, parties.opened, now=1.0, delivery=0.5, keys=parties.learner_keys)
+    assert [made(members=members)[1].exchange - 1 for members in (10, 1000, 10_000)] == [6, 20, 30]

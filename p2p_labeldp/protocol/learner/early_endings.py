@@ -125,7 +125,9 @@ class EarlyEndings:
         if self._clusters and all(
             sum(member in self._accepted for member in members) >= least for least, members in self._clusters
         ):
-            made = timetable.make(self._opened, now=now, delivery=self._delivery, keys=self._keys)
+            made = timetable.make(
+                self._opened, now=now, delivery=self._delivery, keys=self._keys, members=len(self._accepted)
+            )
         self._clusters = []
         if made is None:
             self.end()

@@ -25,7 +25,7 @@ def begin(peers=3, engine="processes"):
 
 
 def test_start_of_a_round_has_its_length_if_it_takes_real_time():
-    assert begin()[1] == ["3 peers in 1 cluster, on the processes engine; the round takes about 24 s"]
+    assert begin()[1] == ["3 peers in 1 cluster, on the processes engine; the phases are planned for 24 s"]
     assert begin(engine="virtual")[1] == ["3 peers in 1 cluster, on the virtual engine"]
 
 
