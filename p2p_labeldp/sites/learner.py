@@ -117,7 +117,8 @@ class Learner:
                 self._show(self._headline(self.round), *self.lobby.problems(now, apart_from=members | self._told))
                 if 2 * len(left) > len(members) or self.round.collector.complete:
                     until = min(until, now + LATE_PHASES * study.phase_seconds)
-                all_gone = left == members and self.lobby.seen(now) <= members | self._told and now >= earliest
+                waiting = self.lobby.seen(self.round.agreed.opened.manifest.opened)  # also if they are cut off now
+                all_gone = left == members and waiting <= members | self._told and now >= earliest
                 if all_gone or now > min(until, study.end) or self.round.collector.over:
                     return self.round
             await asyncio.sleep(study.pulse / 2)

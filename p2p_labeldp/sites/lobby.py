@@ -89,7 +89,7 @@ class Lobby:
                     self.reaches[site] = hello.reach
 
     def seen(self, now: float) -> set[bytes]:
-        """Returns the admitted sites that have sent a message lately."""
+        """Returns the admitted sites that have sent a message shortly before ``now``, or later."""
         since = now - absent_after(self._study)
         return {site for site, visit in self.visits.items() if visit.at >= since and site in self.sites.sites}
 

@@ -159,6 +159,11 @@ async def test_a_site_outside_the_allowed_networks_is_named_and_left_out_with_a_
     study.places["Oslo"] = Place("127.0.0.2", study.places["Graz"].port)
     await study.assemble(NAMES[:4])
     await study.crash("relay")
+    await study.line("Oslo", "a round of")
+    await study.crash("Oslo")
+    await study.statuses(THREE)
+    await asyncio.sleep(PHASE)
+    study.start("Oslo")  # the learner has waited to tell it
     assert await study.statuses(NAMES[:4]) == [0, 0, 0, 3]
     for party in ("learner", "Oslo"):
         assert await study.line(party, "Oslo: 3 of 3 sites may not call 127.0.0.2")
