@@ -28,6 +28,7 @@ with u and N: take both at a quantile, and charge the probability of exceeding i
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -117,6 +118,8 @@ def delta(coalition: Coalition, epsilon: float) -> float:
         return 0.0
     if coalition.colluders == 0:
         return _resampled(coalition, coalition.cluster_size, coalition.reports, point)
+    if coalition.hit == 1:
+        return local
     unseen = _unseen_exactly(coalition, point) if is_exact(coalition) else _unseen_bounded(coalition, point)
     return min(local, coalition.hit * local + (1 - coalition.hit) * unseen)
 
@@ -126,14 +129,15 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
     target = check_delta(delta_target, "delta")
     local = local_epsilon(coalition.flip_probability, coalition.num_classes)
     if coalition.colluders == 0:
-        members = coalition.members(coalition.cluster_size, coalition.reports)
-        return multiclass.epsilon(members, target) if coalition.num_classes > 2 else _inverted(members, target)
+        return _inverse(coalition, coalition.cluster_size, coalition.reports)(target)
+    if coalition.members(1, 1).local_delta(0.0) <= target:
+        return 0.0
+    if not is_exact(coalition) and target > 0 and local < math.inf and coalition.hit < 1:
+        return _bounded_epsilon(coalition, target, local)
     if local == 0 or delta(coalition, 0.0) <= target:
         return 0.0
     if target == 0 or local == math.inf:
         return _without_flips(coalition, target) if local == math.inf else local
-    if not is_exact(coalition):
-        return _bounded_epsilon(coalition, target, local)
     low, high = 0.0, local
     while high - low > PRECISION * high:
         middle = (low + high) / 2
@@ -151,26 +155,27 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
 
     Let g(e) be the eps of the members not hit at the delta that the first term leaves them at e. It falls in e, and e
     will do if and only if g(e) <= e. So g of an e that won't do is one that will, and g of one that will is no larger
-    than the least: the two ends are found from each other, and halved where that is slow.
+    than the least: each evaluation moves both ends. The next e is a secant step towards g(e) = e, or the middle
+    where that is slow.
     """
     pool, reports, charged = not_hit(coalition)
-    members = coalition.members(pool, reports)
+    inverse = _inverse(coalition, pool, reports)
 
     def needed(point: float) -> float:
         first = coalition.hit * coalition.members(1, 1).local_delta(point)
         room = (target - first) / (1 - coalition.hit) - charged
-        if room <= 0:
-            return local
-        return multiclass.epsilon(members, room) if coalition.num_classes > 2 else _inverted(members, room)
+        return inverse(room) if room > 0 else local
 
     low, high, point, width = 0.0, local, 0.0, math.inf
+    last_point = last_gap = math.nan
     while high - low > PRECISION * high:
         found = needed(point)
-        at_low = found > point
-        low, high = (point, min(high, found)) if at_low else (max(low, found), point)
+        gap = found - point
+        low, high = (point, min(high, found)) if gap > 0 else (max(low, found), point)
+        secant = point - gap * (point - last_point) / (gap - last_gap) if gap != last_gap else math.nan
         slow = high - low > 0.5 * width
-        width = high - low
-        point = (low + high) / 2 if slow else high if at_low else low
+        last_point, last_gap, width = point, gap, high - low
+        point = (low + high) / 2 if slow else secant if low < secant < high else high if gap > 0 else low
     return high
 
 
@@ -310,14 +315,17 @@ def _most_hit(coalition: Coalition) -> tuple[int, float]:
 def _resampled(coalition: Coalition, pool: int, reports: int, epsilon: float) -> float:
     if coalition.num_classes > 2:
         return multiclass.delta(coalition.members(pool, reports), epsilon)
+    return exact.loss_at_epsilon(_cluster(coalition, pool, reports), epsilon).delta
+
+
+def _inverse(coalition: Coalition, pool: int, reports: int) -> Callable[[float], float]:
+    """Epsilon of resampling among so many members, as a function of delta."""
+    if coalition.num_classes > 2:
+        return multiclass.inverse(coalition.members(pool, reports))
+    return lambda delta: exact.loss_at_delta(_cluster(coalition, pool, reports), delta).epsilon
+
+
+def _cluster(coalition: Coalition, pool: int, reports: int) -> Cluster:
+    """Resampling of two classes. A coalition's epsilon needs several accounts of it, so each gets less time."""
     cluster = Cluster(pool=pool, reports=reports, flip_probability=coalition.flip_probability)
-    return exact.loss_at_epsilon(cluster, epsilon).delta
-
-
-def _inverted(members: Classes, delta: float) -> float:
-    cluster = Cluster(
-        pool=members.cluster_size,
-        reports=members.reports,
-        flip_probability=members.flip_probability,
-    )
-    return exact.loss_at_delta(cluster, delta).epsilon
+    return exact.narrow(cluster, exact.MOST_COUNTS / 3) if coalition.colluders else cluster

@@ -26,7 +26,7 @@ never instead of it.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 import numpy as np
@@ -40,6 +40,7 @@ from p2p_labeldp.mechanisms.randomized_response import check_classes, local_epsi
 
 TAIL = 1e-20  # cut from a window, and charged
 MAX_OUTCOMES = 2e7  # of a permutation: eight arrays of them make a gigabyte
+MAX_TABLE = 5e7  # probabilities in the table of one cell: 400 MB
 CELL_WORK = 3e9  # multiplications of a whole evaluation, a second or two; beyond it cells widen
 
 
@@ -89,7 +90,7 @@ class Classes:
 def delta(classes: Classes, epsilon: float) -> float:
     """The least of the certified bound, the exact shuffle and the local guarantee at ``epsilon``."""
     point = check_epsilon(epsilon)
-    return min(resampled_bound(classes).delta(point), shuffled(classes).delta(point), classes.local_delta(point))
+    return min(shuffled(classes).delta(point), resampled_bound(classes).delta(point), classes.local_delta(point))
 
 
 def epsilon(classes: Classes, delta: float) -> float:
@@ -99,8 +100,15 @@ def epsilon(classes: Classes, delta: float) -> float:
     are.
     """
     target = check_delta(delta)
+    return inverse(classes)(target)
+
+
+def inverse(classes: Classes) -> Callable[[float], float]:
+    """Returns ``epsilon`` as a function of delta. It computes the distributions only once."""
     local = local_epsilon(classes.flip_probability, classes.num_classes)
-    return min(resampled_bound(classes).epsilon(target), shuffled(classes).epsilon(target), local)
+    of_shuffle = shuffled(classes).inverse()  # first, because it refuses a cluster that is too large
+    of_bound = resampled_bound(classes).inverse()
+    return lambda delta: min(of_bound(delta), of_shuffle(delta), local)
 
 
 def shuffled(classes: Classes) -> Pair:
@@ -121,7 +129,8 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
     widest = np.ptp(window(last, last / 2, last / 2, last / 4, TAIL)) + 2
     if (last - first + 1) * widest > MAX_OUTCOMES:
         raise ConfigurationError(
-            f"{others + 1} given; so many members can't be compared with a shuffle at this flip", field="cluster_size"
+            f"{others + 1} given; so many members can't be compared with a shuffle at this flip: use smaller clusters",
+            field="cluster_size",
         )
     weights = pmf(others, min(1.0, hiding), first, last) * mass
     left, right = [], []
@@ -134,13 +143,15 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
 
 
 def resampled_bound(classes: Classes) -> Pair:
-    """The two laws of the certified bound, cell by cell."""
+    """The two laws of the certified bound, cell by cell. If a cell is too large, those of a permutation."""
     s, q, flip = classes.cluster_size, classes.other, classes.pair_flip
     r = s if classes.reports is None else classes.reports
     left, right = [], []
     hiding = min(1.0, 2 * q)
     mean = (s - 1) * hiding
     first, last = window(s - 1, mean, mean, mean * (1 - hiding), TAIL)
+    if min(last + 1, 2 * half_width(last / 4, TAIL)) * r * (last + 1) / s > MAX_TABLE:
+        return shuffled(classes)
     weights = pmf(s - 1, hiding, first, last)
     width = _cell_width(s, r, first, last)
     for low in range(first, last + 1, width):

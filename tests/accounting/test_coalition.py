@@ -110,8 +110,8 @@ def test_the_bound_is_inverted_from_few_evaluations(monkeypatch, colluders, flip
     monkeypatch.setattr(coalition, "EXACT_WORK", 0)
     group = Coalition(cluster_size=60, colluders=colluders, flip_probability=flip_probability)
     calls = []
-    inverted = coalition._inverted
-    monkeypatch.setattr(coalition, "_inverted", lambda *given: calls.append(given) or inverted(*given))
+    inverted = coalition.exact.loss_at_delta
+    monkeypatch.setattr(coalition.exact, "loss_at_delta", lambda *given: calls.append(given) or inverted(*given))
     for delta in (0.5 * group.hit, group.hit * (1 - flip_probability) + 1 / 3600):
         found = coalition.epsilon(group, delta)
         assert coalition.delta(group, found) <= delta * (1 + 1e-9)
@@ -158,3 +158,8 @@ def test_impossible_coalitions_are_refused(colluders):
     assert Coalition(cluster_size=5, colluders=4, flip_probability=0.1).honest == 1
     with pytest.raises(ConfigurationError, match="colluders"):
         Coalition(cluster_size=5, colluders=colluders, flip_probability=0.1)
+
+
+def test_a_member_that_certainly_requested_the_label_has_the_local_guarantee():
+    group = Coalition(cluster_size=20, colluders=1, flip_probability=0.05, rounds=1000)
+    assert coalition.epsilon(group, 1e-2) == pytest.approx(math.log(0.94 / 0.05), rel=1e-5)

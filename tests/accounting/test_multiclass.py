@@ -104,3 +104,8 @@ def test_a_shuffle_too_large_for_memory_is_refused_and_a_window_changes_nothing(
     monkeypatch.undo()
     with pytest.raises(ConfigurationError, match="cluster_size: 1000000 given; so many"):
         multiclass.shuffled(Classes(cluster_size=10**6, num_classes=3, flip_probability=0.5))
+
+
+def test_reports_that_fit_into_no_table_get_the_bound_of_a_shuffle():
+    classes = Classes(cluster_size=1000, num_classes=3, flip_probability=0.1, reports=10**10)
+    assert multiclass.epsilon(classes, 1e-6) == multiclass.shuffled(classes).epsilon(1e-6)

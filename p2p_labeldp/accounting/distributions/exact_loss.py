@@ -16,9 +16,10 @@ import numpy as np
 from p2p_labeldp.accounting.distributions import branch_and_bound as scan
 from p2p_labeldp.accounting.distributions import fair_bits
 from p2p_labeldp.accounting.distributions import reported_ones as tables
-from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, log_pmf
+from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, log_pmf
 from p2p_labeldp.accounting.distributions.branch_and_bound import TIE, Cluster
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
+from p2p_labeldp.accounting.distributions.lower_tail import TAIL
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
@@ -29,6 +30,7 @@ LEAST_TAIL = 1e-305
 COARSE = 1e-8  # of delta, cut from the laws of blocks, and charged; of those of single counts a tenthousandth of it
 EPSILON_SLACK = 3e-10  # by how much branch and bound may exceed the exact eps
 MOST_VARIANCE = 1e5  # of the reported ones; the exact account takes about 5 s there, and time grows in proportion
+MOST_COUNTS = 27_000  # of reported ones in the lower tail of one distribution; an account takes about 5 s there
 MANY_ROUNDS = 20
 VARIANCES = 4e6  # over all distributions that branch and bound evaluates
 
@@ -66,8 +68,21 @@ def accounted(cluster: Cluster, most_variance: float = MOST_VARIANCE) -> Cluster
         return cluster if cluster.pool * by_member <= most_variance else None
     many = cluster.reports >= MANY_ROUNDS * cluster.pool
     if cluster.reports * by_member <= (most_variance / 5 if many else most_variance):
-        return cluster
+        return narrow(cluster)
     return accounted(replace(cluster, reports=None), most_variance) if cluster.reports > cluster.pool else None
+
+
+def narrow(cluster: Cluster, most_counts: float = MOST_COUNTS) -> Cluster:
+    """Returns ``cluster``, or a permutation of its flipped labels if its distributions are too wide to evaluate.
+
+    The draws of members widen a distribution however rare flips are. Each round repeats the same flips, so their part
+    of the width grows in proportion to the rounds.
+    """
+    if cluster.reports is None or _by_tables(cluster):
+        return cluster
+    flipped = half_width(cluster.pool * cluster.flip_probability * (1 - cluster.flip_probability), TAIL)
+    counts = flipped * cluster.reports / cluster.pool + half_width(cluster.reports / 4, TAIL)
+    return cluster if counts <= most_counts else replace(cluster, reports=None)
 
 
 def is_exact(cluster: Cluster) -> bool:

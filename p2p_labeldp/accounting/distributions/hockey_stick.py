@@ -9,6 +9,7 @@ ratio.
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from dataclasses import dataclass
 
 import numpy as np
@@ -38,16 +39,25 @@ class Pair:
 
     def epsilon(self, delta: float) -> float:
         """The least eps >= 0 with HS_eps(P || Q) <= ``delta``, rounded up; infinite if there is none."""
-        room = delta - self.omitted
-        if room < 0:
-            return math.inf
-        left, right = self.left.ravel(), self.right.ravel()
-        with np.errstate(divide="ignore", invalid="ignore", over="ignore"):
-            ratios = np.where(left > 0, left / right, 0.0)
-            order = np.argsort(-ratios, kind="stable")
-            surplus = np.cumsum(left[order]) - room
-            top = float(np.where(surplus > 0, surplus / np.cumsum(right[order]), 0.0).max())
-        return math.log(top) * (1 + ROUNDING) + ROUNDING / 10 if top > 1 else 0.0
+        return self.inverse()(delta)
+
+    def inverse(self) -> Callable[[float], float]:
+        """Returns ``epsilon`` as a function that sorts the outcomes only once, for many deltas."""
+        revealing = self.left > self.right  # other outcomes add nothing to delta at any eps >= 0
+        left, right = self.left[revealing], self.right[revealing]
+        with np.errstate(divide="ignore", over="ignore"):
+            order = np.argsort(-left / right, kind="stable")
+        left, right, omitted = np.cumsum(left[order]), np.cumsum(right[order]), self.omitted
+
+        def epsilon(delta: float) -> float:
+            if delta < omitted:
+                return math.inf
+            surplus = left - (delta - omitted)
+            with np.errstate(divide="ignore", invalid="ignore", over="ignore"):
+                top = float(np.where(surplus > 0, surplus / right, 0.0).max(initial=0.0))
+            return math.log(top) * (1 + ROUNDING) + ROUNDING / 10 if top > 1 else 0.0
+
+        return epsilon
 
     def reversed(self) -> Pair:
         return Pair(left=self.right, right=self.left, omitted=self.omitted)

@@ -49,3 +49,9 @@ def test_a_thousand_rounds_of_the_same_flips_cost_as_much_as_a_shuffle():
     assert found == shuffle.epsilon(cluster_size=1000, flip_probability=0.1, delta=1e-6)
     hundred = cluster.epsilon(cluster_size=1000, flip_probability=0.1, delta=1e-6, reports=50_000)
     assert hundred < found < 1.02 * hundred
+
+
+def test_many_rounds_with_rare_flips_get_the_epsilon_of_a_shuffle():
+    stated = views(cluster_size=10_000, flip_probability=0.001, rounds=1000, delta=1e-4, colluders=())[0]
+    assert stated.method.startswith("bound")
+    assert stated.epsilon == shuffle.epsilon(cluster_size=10_000, flip_probability=0.001, delta=1e-4)
