@@ -30,6 +30,8 @@ _SAMPLE = 50
 """Rows of this sample for each centroid."""
 _MANY_CENTROIDS = 300
 """Centroids above which k-means first finds groups, and then the centroids of each group."""
+_MARKED = 0.2
+"""Share of rows with a 1 in some feature of 0 and 1. Below it, these count as measurements, such as dark pixels."""
 _GROUP_STEPS = 10  # iterations for the groups, which only have to be near enough for the centroids within them
 
 Floats = npt.NDArray[np.float64]
@@ -42,7 +44,7 @@ class Clustering:
 
     Args:
         mean: Subtracted from each feature, shape (d,).
-        scale: Divides each feature, shape (d,), above 0; 1 for a constant feature.
+        scale: Divides each feature, shape (d,), above 0; 1 for a constant feature and for categories.
         centroids: Standardised KMeans centres, shape (k, d).
         cluster_of_centroid: The cluster that each centre belongs to after merging, shape (k,): ids 0 .. count - 1,
             each at least once.
@@ -201,7 +203,22 @@ def _standard(rows: Floats) -> tuple[Floats, Floats]:
     # Rounding gives a constant feature a mean beside its value and a deviation just above 0; dividing would blow the
     # difference up. So does a feature whose deviation underflows.
     constant = (low == high) | (scale <= 1e-150)
-    return np.where(constant, low, mean), np.where(constant, 1.0, scale)
+    return np.where(constant, low, mean), np.where(constant | _indicators(rows, low, high), 1.0, scale)
+
+
+def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_]:
+    """Returns which features keep their scale: those of 0 and 1, which stand for categories and gaps.
+
+    Divided by its standard deviation, a category of 1 % is ten units away from all other rows. K-means then spends its
+    centroids on rare categories and ignores the measurements.
+    """
+    found: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
+    marked = np.zeros(len(rows), dtype=np.bool_)
+    for feature in np.flatnonzero(found):
+        ones = rows[:, feature] == 1
+        found[feature] = np.count_nonzero(ones) == np.count_nonzero(rows[:, feature])
+        marked |= ones & found[feature]
+    return found if marked.mean() >= _MARKED else np.zeros_like(found)
 
 
 def _centroids(rows: Floats, count: int, seed: int) -> Floats:

@@ -229,3 +229,15 @@ def test_many_clusters_of_many_rows_are_compact():
     nearest = centroids[fitted.assign(rows), 0]
     assert len(centroids) == 320
     assert ((rows[:, 0] - nearest) ** 2).mean() < 1.5 / (12 * 320**2)
+
+
+def test_rare_categories_do_not_hide_a_measurement():
+    side = np.arange(600) % 2
+    features = np.column_stack([10.0 * side, np.eye(30)[np.arange(600) // 20]])
+    clusters = clustering.clustered(features, count=4, minimum_size=1, seed=0).clusters
+    assert not set(clusters[side == 0]) & set(clusters[side == 1])
+
+
+def test_a_feature_that_is_one_in_a_few_rows_only_is_standardised():
+    features = np.column_stack([np.arange(100.0), np.arange(100) == 7])
+    assert clustering.fit(features, count=2, minimum_size=1, seed=0).scale == pytest.approx(features.std(axis=0))
