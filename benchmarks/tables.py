@@ -53,6 +53,8 @@ def main(name: str) -> None:
         write(path, name)
         data, mechanism = {"csv": str(path), "label": "label"}, {"target_epsilon": 1.0}
         chosen = config.from_mapping({"data": data, "mechanism": mechanism})
+        import sklearn.linear_model  # noqa: F401  # the import would be most of the floor
+
         start = time.process_time()
         table = experiment.own_table(chosen)
         read = time.process_time() - start

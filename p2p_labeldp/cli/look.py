@@ -54,6 +54,7 @@ def command(
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.data import user_tables
     from p2p_labeldp.data.user_tables import ready_command
+    from p2p_labeldp.data.user_tables.choices import column_choices
 
     choices = user_tables.Choices(
         classes=None if classes is None else tuple(name.strip() for name in classes.split(",")),
@@ -68,14 +69,15 @@ def command(
     with naming({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"reading {file}"):
         found = user_tables.look(file, label=label, choices=choices)
         continued = None
-        if found.label is not None:
-            last, answered = ready_command.settled(found, choices, found.again)
-            continued = None if last.questions else ready_command.ready_command(file, found.label, answered)
+        if (label := found.label) is not None:
+            found, answered = ready_command.previewed(found, choices)
+            continued = None if answered is None else ready_command.ready_command(file, label, answered)
     if page is not None:
         from p2p_labeldp.reports.html import table_page
 
         step = next_step(file, found, continued)
-        if any(finding.reads_labels and finding.answer for finding in found.findings):
+        corrected = label in column_choices(choices.read, found.rows)
+        if corrected or any(finding.reads_labels and finding.answer for finding in found.findings):
             step = "The command to continue is on the screen only, because it depends on single labels.", ""
         _write(page, table_page.render(file, found, *step))
     if as_json:

@@ -76,14 +76,17 @@ def command(
 
 def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
     """Returns the table with its predictions as the text of a CSV file. Its separator is that of the new table."""
+    from p2p_labeldp.data.user_tables.number_formats import signs
     from p2p_labeldp.results.spreadsheet_text import as_texts
 
     classes, label = model.reading.classes, model.reading.label
+    # A spreadsheet that expects decimal commas does not read 0.7955 as that number.
+    commas = rows.separator == ";" and any(signs(cells.texts).comma for cells in rows.columns)
     shown = as_texts(classes)
     more: list[list[str]] = [[""] * (1 + len(classes))] * len(rows)
     scores = model.scores(found.features)
     for row, best, values in zip(found.kept.tolist(), scores.argmax(axis=1).tolist(), scores.tolist(), strict=True):
-        more[row] = [shown[best], *(f"{value:.4f}" for value in values)]
+        more[row] = [shown[best], *(f"{value:.4f}".replace(".", "," if commas else ".") for value in values)]
     file = io.StringIO(newline="")
     writer = csv.writer(file, delimiter=rows.separator.strip(" ") or ",", lineterminator="\n")
     writer.writerow(as_texts([*rows.names, f"predicted {label}", *(f"score {one}" for one in classes)]))

@@ -22,6 +22,7 @@ Labels = npt.NDArray[np.integer[Any]]
 NORMAL = 1.96  # standard errors of a 95 % confidence interval
 SMALL_SKILL = 0.2
 """Share of the way from guessing to a perfect model, on average over the classes. Below it, a model hardly helps."""
+FEW_ROWS = 5  # held-out rows, below which the hits of a rare class are mostly chance
 
 
 class Usefulness(Enum):
@@ -77,7 +78,7 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
     rows = np.bincount(labels, minlength=len(names))
     found = np.bincount(labels[predicted == labels], minlength=len(names))
     hits, total, baseline = int(found.sum()), len(labels), int(rows[commonest])
-    present = rows > 0
+    present = _judged(rows)
     count = int(present.sum())
     # One row of each outcome is added, so that 3 of 3 is not taken for certain.
     shares = (found[present] + 1) / (rows[present] + 2)
@@ -86,6 +87,8 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
     doubt = NORMAL * error / (1 - 1 / count) if count > 1 else 1.0
     other = f"always predicting {names[commonest]!r}"
     compared = f"{hits} of {total} held-out rows are right; {other} gets {baseline}"
+    if missed := [repr(names[i]) for i in np.flatnonzero((rows > 0) & (found == 0))]:
+        compared += f"; the model finds no row of {', '.join(missed)}"
     if skill <= doubt:
         usefulness, reason = Usefulness.NONE, f"no better than {other}, as far as {total} held-out rows show"
     elif skill < SMALL_SKILL or hits < baseline:
@@ -105,6 +108,17 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
     )
 
 
+def _rare(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
+    """Which classes have less than a tenth of an equal share."""
+    return rows < 0.1 * int(rows.sum()) / len(rows)
+
+
+def _judged(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
+    """Which classes count for the verdict. The uncertainty of a stray row must not hide what is known of two others."""
+    enough = (rows >= FEW_ROWS) | ~_rare(rows)
+    return enough if enough.sum() > 1 else rows > 0
+
+
 def _interval(hits: int, rows: int) -> tuple[float, float]:
     """Wilson's interval."""
     share, square = hits / rows, NORMAL**2
@@ -117,7 +131,9 @@ def _advice(rows: npt.NDArray[np.int64], flip: float, num_classes: int) -> list[
     advice = []
     if flip > 0.3 * (num_classes - 1) / num_classes:
         advice.append(f"up to {100 * flip:.0f} % of the labels are replaced: larger clusters or a larger epsilon help")
-    if rows.min() < 0.1 * rows.sum() / num_classes:
+    if _rare(rows).any() and num_classes > 2:
+        advice.append("one class is rare, and each class adds noise to all labels: merge it with another class")
+    elif _rare(rows).any():
         advice.append("one class is rare: more rows that have it help, or a table with as many rows of each class")
     advice.append("the command compare shows whether another mechanism does better at the same epsilon")
     return advice

@@ -61,7 +61,7 @@ def test_other_orders_spellings_and_decimal_signs_give_the_same_scores(capsys, r
     (_, *plain), _ = scored(capsys, run, tmp_path / "a.csv", table(["age", "sex", "crp", "ward"], NEW[:2]))
     turned = [[ward.lower(), crp.replace(".", ","), "x", sex.upper(), age] for age, sex, crp, ward in NEW[:2]]
     (_, *other), _ = scored(capsys, run, tmp_path / "b.csv", table(["ward", "CRP", "more", "Sex", "age"], turned, ";"))
-    assert [row[-3:] for row in other] == [row[-3:] for row in plain]
+    assert [row[-3:] for row in other] == [[cell.replace(".", ",") for cell in row[-3:]] for row in plain]
 
 
 def test_formulas_in_the_new_table_become_texts(capsys, run, tmp_path):

@@ -58,3 +58,10 @@ def test_the_most_frequent_class_is_estimated_without_the_flips():
     clusters = np.repeat([0, 1], [60, 50])
     assert np.bincount(labels).argmax() == 0
     assert commonest_class(labels, clusters, {0: 0.4, 1: 0.0}, 2) == 1
+
+
+def test_one_row_of_a_third_class_does_not_decide_the_verdict():
+    labels, predicted = np.repeat([0, 1, 2], [134, 45, 1]), np.repeat([0, 1], [154, 26])
+    verdict = verdict_of(predicted, labels, label_space=LabelSpace(classes=("a", "b", "c")), commonest=0, flip=FLIP)
+    assert verdict.usefulness is Usefulness.USEFUL
+    assert verdict.sentence.endswith("finds no row of 'c'")

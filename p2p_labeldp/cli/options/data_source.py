@@ -186,7 +186,7 @@ def _columns_of(csv: str) -> str:
         names = user_tables.read(csv).names
     except ConfigurationError:
         return ""
-    return f"; {csv!r}, as --csv or alone, has {', '.join(names[:20])}{', ...' if len(names) > 20 else ''}"
+    return f"; the table (FILE or --csv) has {', '.join(names[:20])}{', ...' if len(names) > 20 else ''}"
 
 
 def _options(*, own: bool, typed: Mapping[str, Any], overrides: Sequence[str]) -> dict[str, str]:

@@ -3,7 +3,7 @@
 A file becomes text first, then decisions, then numbers:
 
 - ``table_files``: a file of any kind; ``file_kinds`` unpacks it, ``csv_reader``, ``workbooks`` and ``statistics_files``
-  read it, ``table_layout`` finds the header and leaves out what is no row
+  read it, ``table_layout`` finds the header, ``other_lines`` leaves out what is no row
 - ``feature_columns`` and ``label_column``: what each column means, and what only its owner can say
 - ``column_readings``: these decisions as a record that can be saved and applied to other rows
 - ``disclosure_warnings``: what the table may reveal

@@ -8,8 +8,8 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
-from p2p_labeldp.data.user_tables.findings import Finding
-from p2p_labeldp.data.user_tables.spellings import RARE, merged, mistyped
+from p2p_labeldp.data.user_tables.findings import Finding, quoted
+from p2p_labeldp.data.user_tables.spellings import RARE, abbreviated, merged, mistyped
 
 MAX_CATEGORIES = 20
 _DATE = re.compile(r"(\d{1,4}[./-]\d{1,2}[./-]\d{1,4}|\d{1,2}\.? ?[^\W\d]{3,9}\.?,? \d{2,4})([ T].*)?")
@@ -38,8 +38,8 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     if len(counts) > MAX_CATEGORIES:
         many = len(counts) > sum(counts.values()) / 2
         why = f"{len(counts)} different texts, {'an identifier or free text' if many else 'too many for categories'}"
-        if date is not None:
-            hint = f"{hint}; to use dates such as {date!r}, add a column with a number of days"
+        if date is not None:  # not quoted: notes are saved, and a column that is left out is not public
+            hint = f"{hint}; to use its dates, add a column with a number of days"
         return column.left_out(why, hint=hint)
     if len(counts) == 1 and not column.missing:
         return column.left_out("it never changes")
@@ -77,7 +77,14 @@ def _merges(column: Column, same: dict[str, str]) -> list[Finding]:
 
 def _doubts(column: Column, unsure: list[tuple[str, str]], counts: dict[str, int]) -> list[Finding]:
     findings = []
+    words = {text: word for text, word in abbreviated(counts).items() if text not in column.choice.texts}
+    if words:
+        answer = [argument for text, word in words.items() for argument in column.read_as(f"{text}={word}")]
+        pairs = ", ".join(f"{text!r} for {word!r}" for text, word in words.items())
+        findings.append(column.note(f"{column.name!r}: short forms, {pairs}? Then {quoted(answer)}", *answer))
     for text, other in unsure:
+        if text in words:
+            continue
         findings.append(
             column.note(
                 f"{column.name!r}: {text!r} and {other!r} are two categories;"

@@ -79,10 +79,6 @@ class Cells(Sequence[str]):
         """Number of rows of each text, in the order of ``texts``."""
         return np.bincount(self.codes, minlength=len(self.texts))
 
-    def row_of(self, text: str) -> int:
-        """First row that holds a text that occurs."""
-        return int(np.argmax(self.codes == self.texts.index(text)))
-
     def rows(self, kept: npt.NDArray[Any]) -> Cells:
         """The column with some rows only, and without the texts that no row holds any more."""
         codes = self.codes[kept]

@@ -61,7 +61,7 @@ def parse(data: bytes, *, encoding: str | None = None, separator: str | None = N
     if not any(line.strip() for line in sample[skipped:]):
         if any(line.strip() for line in islice(_lines(data, name), skipped, None)):
             raise ConfigurationError(f"the first {SAMPLE} lines are empty; remove them", field=FIELD)
-        raise ConfigurationError("the file is empty; a header line and a row a person are needed", field=FIELD)
+        raise ConfigurationError("the file is empty; a header line and one row for each person are needed", field=FIELD)
     chosen, header = _separator(sample[skipped:], separator, label)
     check_size(data.count(b"\n") - header.line, len(header.names))  # at once, before the long part
     lines = _lines(data, name)

@@ -7,6 +7,7 @@ further class needs more noise for all labels.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 
@@ -17,7 +18,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.column_readings import MISSING
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, short
-from p2p_labeldp.data.user_tables.spellings import folded, merged, mistyped
+from p2p_labeldp.data.user_tables.spellings import abbreviated, folded, merged, mistyped
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.labels import MAX_CLASSES, LabelSpace
 
@@ -164,7 +165,7 @@ class _Asked:
         )
 
     def mistyped(self, text: str, meant: str, rows: int) -> Finding:
-        """Asks about a rare label that is nearly a common one."""
+        """Asks about a rare label that is nearly a common one, or about a short form of a class."""
         answer = self.read(text, meant)
         often = f"once, in {self.place(text)}" if rows == 1 else f"in {rows} rows, first in {self.place(text)}"
         return Finding(
@@ -216,19 +217,22 @@ def _read(counts: dict[str, int], asked: _Asked) -> tuple[LabelSpace | None, lis
             f" high), or name up to {MAX_CLASSES} with --classes",
             field=FIELD,
         )
-    findings = [asked.one_or_two(text, other) for text, other in unsure]
+    words = abbreviated(classes)
+    findings = [asked.one_or_two(text, other) for text, other in unsure if text not in words]
     findings += [
         Finding(text=f"label {text!r} is read as {meant!r}", column=name, reads_labels=True, field=FIELD)
         for text, meant in same.items()
     ]
-    if not numeric:
-        by_class = {one: sum(counts[text] for text in counts if same.get(text, text) == one) for one in classes}
-        odd = dict(mistyped(by_class))
-        findings += [
-            asked.mistyped(text, meant, by_class[text]) for text, meant in odd.items() if not asked.settled(text)
-        ]
-        if len(classes) - len(odd) > 2:
-            findings += [asked.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in odd]
+    if numeric:
+        spelling = {_same(text): text for text in counts}  # an option has to name a text of the table
+        same = {text: spelling[_same(text)] for text in counts}
+    by_class: Counter[str] = Counter()
+    for text in sorted(counts):
+        by_class[same.get(text, text)] += counts[text]
+    odd = {} if numeric else {**dict(mistyped(by_class)), **words}
+    findings += [asked.mistyped(text, meant, by_class[text]) for text, meant in odd.items() if not asked.settled(text)]
+    if len(classes) - len(odd) > 2:
+        findings += [asked.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in odd]
     if any(finding.open for finding in findings):
         return None, findings
     public = (

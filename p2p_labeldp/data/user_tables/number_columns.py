@@ -122,7 +122,7 @@ def _measures(column: Column, unusual: dict[int, Number | None]) -> bool:
 def _question(column: Column, words: list[int]) -> Decision:
     """Asks about words among numbers."""
     name, text = column.name, column.cells.texts[words[0]]
-    more = "" if len(words) == 1 else f" and {len(words) - 1} other texts"
+    more = "" if len(words) == 1 else f" and {len(words) - 1} other text{'s' * (len(words) > 2)}"
     kinds = int(column.present.sum())
     categories = f", {column.say_read('category')}" if kinds <= MAX_CODES else ""
     answers = [argument for code in words[:MAX_CODES] for argument in column.read_as(f"{column.cells.texts[code]}=")]
@@ -149,7 +149,9 @@ def _codes(column: Column) -> Decision | None:
         )
         return decision
     if code[0] != "0":
-        return column.left_out(f"codes such as {code!r}", hint=f" ({column.say_read('number')} if it is a number)")
+        return column.left_out(
+            "codes with an E between digits", hint=f" ({column.say_read('number')} if it is a number)"
+        )
     return None
 
 
@@ -183,7 +185,7 @@ def _limits(column: Column, unusual: dict[int, Number | None]) -> list[Finding]:
         return []
     form, text = unusual[codes[0]], column.cells.texts[codes[0]]
     assert form is not None
-    more = "" if len(codes) == 1 else f", and {len(codes) - 1} other texts alike"
+    more = "" if len(codes) == 1 else f", and {len(codes) - 1} other text{'s' * (len(codes) > 2)} alike"
     return [
         column.note(
             f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {form.value:.15g}{more};"

@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from p2p_labeldp.data.user_tables.choices import Choices
+from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
 
@@ -48,6 +49,28 @@ def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]
             break
         choices, found = more, look_again(more)
     return found, choices
+
+
+def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
+    """Adds the findings that only appear once the questions are answered, so that one look shows all of them.
+
+    Returns:
+        The look, and the choices that settle the table; None if a question has no suggested answer.
+    """
+    findings = dict.fromkeys(first.findings)
+
+    def look_again(more: Choices) -> Look:
+        later = first.again(more)
+        findings.update(dict.fromkeys(one for one in later.findings if one.answer))
+        return later
+
+    last, chosen = settled(first, choices, look_again)
+    unread = {one.column for one in first.questions}
+    findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in (None, *unread)))
+    if last.table is not None:
+        revealing = diagnostics(last.table.features, last.table.names, last.table.labels)
+        findings.update(dict.fromkeys(Finding(text=text, reads_labels=True) for text in revealing))
+    return replace(first, findings=tuple(findings)), None if last.questions else chosen
 
 
 def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1.0) -> str:

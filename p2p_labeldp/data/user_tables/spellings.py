@@ -4,10 +4,16 @@ from __future__ import annotations
 
 import unicodedata
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 RARE = 0.1
 """A mistyped text has at most this share of the rows of the text that was meant."""
+ABBREVIATIONS = {
+    **{word: word[0] for word in ("yes", "no", "ja", "nein", "oui", "non", "true", "false")},
+    **{word: word[0] for word in ("male", "female", "männlich", "weiblich")},
+    **{word: word[:3] for word in ("positive", "negative", "positiv", "negativ")},
+}
+"""Usual short forms. Other first letters prove nothing: blood group A is not AB."""
 
 
 def folded(text: str) -> str:
@@ -41,6 +47,12 @@ def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, s
             else:
                 same[other] = first
     return same, unsure
+
+
+def abbreviated(texts: Collection[str]) -> dict[str, str]:
+    """The full word for each text that is its usual short form, if the word occurs too."""
+    words = {ABBREVIATIONS[folded(text)]: text for text in texts if folded(text) in ABBREVIATIONS}
+    return {text: words[folded(text)] for text in texts if folded(text) in words}
 
 
 def mistyped(counts: Mapping[str, int]) -> list[tuple[str, str]]:

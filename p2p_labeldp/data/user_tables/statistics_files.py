@@ -28,7 +28,7 @@ def read_statistics_file(content: Content) -> Rows:
     """
     columns = _of_arrow(content) if content.kind in ("parquet", "feather") else _of_statistics(content)
     if not columns or not len(columns[0][1]):
-        raise ConfigurationError("the file has no rows; a row a person is needed", field=FIELD)
+        raise ConfigurationError("the file has no rows; each person needs one row", field=FIELD)
     names, notes = unique([" ".join(name.split()) for name, _ in columns])
     return Rows(names=names, columns=[cells for _, cells in columns], separator="", notes=notes)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -218,9 +219,9 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         )
     try:
         if names is not None:
-            written = [Cells.of([_text(cell) for cell in column]) for column in table.T.tolist()]
-            rows = Rows(names=[str(name) for name in names], columns=written, separator=";", notes=[])
-            found = _looked(rows, Cells.of(cells), label="y", choices=Choices(classes=classes, decimal="."))
+            found = _looked(
+                rows_of(features), Cells.of(cells), label="y", choices=Choices(classes=classes, decimal=".")
+            )
             if found.table is None:
                 raise UnsettledTable(found.findings)
             return found.table
@@ -240,8 +241,14 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     )
 
 
+def rows_of(frame: Any) -> Rows:
+    """The cells of a data frame as a file would have them."""
+    columns = [Cells.of([_text(cell) for cell in column]) for column in np.asarray(frame, dtype=object).T.tolist()]
+    return Rows(names=[str(name) for name in frame.columns], columns=columns, separator=";", notes=[])
+
+
 def _text(value: object) -> str:
     """A cell as a file would have it. None, NaN and the NA of pandas are missing."""
-    if value is None or value != value or str(value) == "<NA>":
+    if value is None or str(value) == "<NA>" or value != value:
         return ""
     return str(value).strip()

@@ -1,4 +1,4 @@
-"""Finds the header of a table, and the lines that are no rows of it: titles, units, repeated headers, totals."""
+"""Finds the header of a table and the titles above it, and collects the columns below it."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
-from p2p_labeldp.data.user_tables.column_readings import is_missing, missing_texts
 from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.data.user_tables.number_formats import number
+from p2p_labeldp.data.user_tables.other_lines import real_rows
 from p2p_labeldp.data.user_tables.records import Part, Record, Records, collected
 from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
@@ -20,11 +20,6 @@ from p2p_labeldp.errors import ConfigurationError
 SAMPLE = 200  # lines by which separator and header are found
 MOST_ABOVE = 20  # records above the header, at most
 ROW_NAMES = "row name"
-TOTALS = frozenset({
-    *("total", "totals", "sum", "sums", "grand total", "mean", "means", "average", "averages", "median"),
-    *("gesamt", "summe", "insgesamt", "mittelwert", "durchschnitt", "somme", "moyenne", "suma", "promedio", "media"),
-})  # fmt: skip
-_LAST = 10  # rows at the end that can be totals
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,13 +118,13 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "") -> T
     if found.ragged:
         notes += _footers(found, len(header.names), separator)
     if not len(found.lines):
-        raise ConfigurationError("the file has a header and no rows; a row a person are needed", field=FIELD)
+        raise ConfigurationError("the file has a header and no rows; each person needs one row", field=FIELD)
     used = [place for place, name in enumerate(header.names) if name or any(found.columns[place].texts)]
     names, more = unique([header.names[place] or f"column {place + 1}" for place in used])
     columns, lines = [found.columns[place] for place in used], found.lines
-    kept, removed = _real_rows(columns, [header.names[place] for place in used], lines)
+    kept, removed = real_rows(columns, [header.names[place] for place in used], lines)
     if not kept.any():
-        raise ConfigurationError("the file has a header and no rows; a row a person are needed", field=FIELD)
+        raise ConfigurationError("the file has a header and no rows; each person needs one row", field=FIELD)
     if not kept.all():
         columns, lines = [column.rows(kept) for column in columns], lines[kept]
     return Table(names=names, columns=columns, lines=lines, notes=[*notes, *more, *removed])
@@ -186,67 +181,3 @@ def unique(names: list[str]) -> tuple[list[str], list[str]]:
             f"{name!r} is the name of {names.count(name)} columns; one of them is called '{name} {number}' here"
         )
     return found, notes
-
-
-def _real_rows(
-    columns: list[Cells], names: list[str], lines: npt.NDArray[np.int64]
-) -> tuple[npt.NDArray[np.bool_], list[str]]:
-    """Which rows are about a person, and notes on the others."""
-    kept = np.zeros(len(lines), dtype=np.bool_)
-    repeated = np.ones(len(lines), dtype=np.bool_)
-    written = np.zeros(len(lines), dtype=np.bool_)
-    for column, name in zip(columns, names, strict=True):
-        kept |= ~missing_texts(column)[column.codes]
-        if not kept.all():
-            written |= np.array([text != "" for text in column.texts], dtype=np.bool_)[column.codes]
-        if repeated.any():
-            same = [" ".join(text.split()) == name for text in column.texts] if name else [True] * len(column.texts)
-            repeated &= np.array(same, dtype=np.bool_)[column.codes]
-    notes = []
-    if (written & ~kept).any():
-        notes.append(f"line {_places(lines[written & ~kept])} is left out: all its values are missing")
-    repeated &= kept
-    if repeated.any():
-        notes.append(f"the header is repeated in line {_places(lines[repeated])}, which is left out")
-        kept &= ~repeated
-    for row in np.flatnonzero(kept)[:2].tolist():
-        text = _second_header(columns, row)
-        if text is None:
-            break
-        notes.append(f"line {lines[row]} is left out: {text[:40]!r} belongs to a second header or to units")
-        kept[row] = False
-    for row in np.flatnonzero(kept)[::-1][:_LAST].tolist():
-        text = _total(columns, row)
-        if text is None:
-            break
-        notes.append(f"line {lines[row]} is left out: {text!r} shows that it is a row of totals or averages")
-        kept[row] = False
-    return kept, notes
-
-
-def _places(lines: npt.NDArray[np.int64]) -> str:
-    return ", ".join(map(str, lines[:5].tolist())) + (", ..." if len(lines) > 5 else "")
-
-
-def _second_header(columns: list[Cells], row: int) -> str | None:
-    """A text of a row that has words in all columns of numbers; None if it is an ordinary row."""
-    words = []
-    for column in columns:
-        sample = [text for text in column[row + 1 : row + 51] if not is_missing(text)]
-        if not sample or sum(number(text, "") is not None for text in sample) < 0.8 * len(sample):
-            continue
-        text = column[row]
-        if number(text, "") is not None:
-            return None
-        if not is_missing(text):
-            words.append(text)
-    return words[0] if len(words) > 1 else None
-
-
-def _total(columns: list[Cells], row: int) -> str | None:
-    """The word that makes a row one of totals; None if it is an ordinary row."""
-    for column in columns:
-        text = column[row]
-        if folded(text).rstrip(":") in TOTALS and np.count_nonzero(column.codes == column.codes[row]) == 1:
-            return text
-    return None

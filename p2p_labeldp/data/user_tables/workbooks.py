@@ -65,9 +65,7 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: str | None) -> tuple
     if label is not None and len(tables) > 1:
         tables = [one for one in tables if _has(one, label)] or tables
     if not tables:
-        raise ConfigurationError(
-            "the workbook has no sheet with a table; a header and a row a person are needed", field=FIELD
-        )
+        raise ConfigurationError("the workbook has no sheet with a table; a header and rows are needed", field=FIELD)
     if len(tables) > 1:
         listed = ", ".join(repr(one.name) for one in tables[:12])
         raise ConfigurationError(
@@ -82,21 +80,20 @@ def _has(sheet: CalamineSheet, label: str) -> bool:
 
 
 def _table(sheet: CalamineSheet, label: str | None, notes: list[str]) -> Rows:
-    start = sheet.start[0] if sheet.start else 0  # empty rows above the table
     sample = [
-        (start + number, row)
-        for number, row in enumerate(islice(sheet.iter_rows(), SAMPLE), 1)
+        (number, row)
+        for number, row in enumerate(islice(sheet.iter_rows(), (sheet.start[0] if sheet.start else 0) + SAMPLE), 1)
         if any(cell != "" for cell in row)
     ]
     header = header_of(sample, sheet.width, label)
-    found = table_of(_parts(sheet, start), header, separator="")
+    found = table_of(_parts(sheet), header, separator="")
     return Rows(
         names=found.names, columns=found.columns, lines=found.lines.tolist(), separator="", notes=[*notes, *found.notes]
     )
 
 
-def _parts(sheet: CalamineSheet, line: int) -> Iterator[Part]:
-    rows = sheet.iter_rows()
+def _parts(sheet: CalamineSheet) -> Iterator[Part]:
+    rows, line = sheet.iter_rows(), 0  # empty rows above the table are among them
     while part := list(islice(rows, _PART)):
         yield part, np.arange(line + 1, line + len(part) + 1, dtype=np.int64)
         line += len(part)

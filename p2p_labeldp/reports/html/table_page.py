@@ -6,6 +6,7 @@ who may see the features.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from html import escape
 
 from p2p_labeldp.data.user_tables import Finding, Look
@@ -35,7 +36,10 @@ def render(file: str, found: Look, next_step: str, next_command: str) -> str:
         _remarks("To settle before a run", [finding for finding in public if finding.open], "warning"),
         markup.table(
             ("column", "read as", "missing"),
-            [(short(one.name, 60), str(one), str(one.missing or "")) for one in found.columns[:MOST]],
+            [
+                (short(one.name, 60), str(replace(one, missing=0)), str(one.missing or ""))
+                for one in found.columns[:MOST]
+            ],
             caption="Columns",
         ),
         _remarks("To know", [finding for finding in public if not finding.open], ""),

@@ -203,3 +203,51 @@ def test_two_thousand_columns_are_read(tmp_path):
 def test_columns_can_be_left_out_by_a_pattern(tmp_path):
     cells = {f"gene{k}": lambda i, k=k: i * k % 97 for k in range(5, 9)}
     assert looked(tmp_path, cells, choices=Choices(leave_out=("gene*",))).table.names == ("age",)
+
+
+@pytest.mark.parametrize(
+    ("below", "people"),
+    [
+        ("Total,900,\n,,\n* Ann Lee was ill,,\n", 0),
+        ("Total (n = 60),900,40\nSD,1.5,\n,checked by Ann Lee,\n", 0),
+        ("Subtotal ward A,900,40\nWard B,,\n50,2,ill\n", 1),
+    ],
+)
+def test_totals_headings_and_footnotes_are_no_rows(tmp_path, below, people):
+    found = looked(tmp_path, {"days": lambda i: i % 7}, below=below)
+    assert (len(found.rows), column(found, "days").maximum, found.questions) == (ROWS + people, 6, ())
+    assert "Ann" not in texts(found)
+
+
+def test_a_category_that_begins_with_total_stays(tmp_path):
+    columns = {"age": lambda i: ("Total hip", "Subtotal", "knee")[i % 3], "state": lambda i: i % 2}
+    assert len(looked(tmp_path, columns).rows) == ROWS
+
+
+def test_notes_quote_no_value_of_a_column_that_is_left_out(tmp_path):
+    found = looked(tmp_path, {"born": lambda i: f"{1930 + i}-01-27", "case": lambda i: f"{i + 1}E7"})
+    assert "01-27" not in texts(found)
+    assert "E7" not in texts(found)
+
+
+def test_suggested_answers_join_short_forms_with_their_words(tmp_path):
+    columns = {
+        "sex": lambda i: ("F", "M", "f", "female", "Male")[i % 5],
+        "blood": lambda i: ("A", "AB", "B")[i % 3],
+        "state": lambda i: ("yes", "no", "Y", "y", "N", "no")[i % 6],
+    }
+    first = looked(tmp_path, columns)
+    last, _ = ready_command.settled(first, Choices(), first.again)
+    assert [column(last, name).categories for name in columns] == [("Male", "female"), ("A", "AB", "B"), ("no", "yes")]
+
+
+def test_a_rare_class_among_numbers_is_named(tmp_path):
+    assert "label '9.0' has 1 row (line 7)" in texts(looked(tmp_path, {"state": lambda i: 9.0 if i == 5 else i % 2}))
+
+
+def test_one_look_shows_what_a_question_hides_and_what_reveals_the_label(tmp_path):
+    columns = {"crp": lambda i: {3: "pending", 4: 999}.get(i, i % 9), "drug": lambda i: "some" if i % 3 else "none"}
+    found, choices = ready_command.previewed(looked(tmp_path, columns), Choices())
+    assert choices.read == ("crp:pending=", "crp:999=")
+    assert "--read crp:999=" in texts(found)
+    assert [one.reads_labels for one in found.findings if "alone tells the label" in one.text] == [True]

@@ -164,9 +164,7 @@ def test_dates_and_addresses_beside_decimal_commas_are_texts_and_not_large_numbe
     )
     assert found.names == ("age", "Wert", *(f"Quartal=01.0{month}.2024" for month in (1, 3, 5, 7)))
     datum = next(note for note in found.notes if "'Datum'" in note)
-    assert datum.startswith(
-        "left out 'Datum': 40 different texts, an identifier or free text; to use dates such as '01.01.2024'"
-    )
+    assert datum.startswith("left out 'Datum': 40 different texts, an identifier or free text; to use its dates")
     assert "left out 'IP': 40 different texts, an identifier or free text" in found.notes
     mixed = refusal(tmp_path, {"x": lambda i: "1.4.2024" if i == 7 else f"{i},5"}, separator=";")
     assert "column 'x' holds numbers, but '1.4.2024' in " in mixed

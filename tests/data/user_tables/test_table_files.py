@@ -161,3 +161,8 @@ def test_what_is_no_table_is_named_with_a_way_to_export_it(tmp_path, start, reme
 
 def test_every_advice_continues_the_sentence():
     assert all(what.startswith(("a ", "an ", "packed ")) for what in file_kinds._NO_TABLE.values())
+
+
+def test_lines_of_a_sheet_that_begins_with_empty_rows_are_those_on_the_screen(tmp_path):
+    path = workbook(tmp_path / "lower.xlsx", {"data": ([(), (), (), NAMES, *ROWS], "C44")})
+    assert check(path).rows.place(0) == "line 5"

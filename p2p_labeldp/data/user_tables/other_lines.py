@@ -1,0 +1,127 @@
+"""Finds the lines below a header that are about no person: units, repeated headers, headings, footnotes, totals."""
+
+from __future__ import annotations
+
+import re
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.column_readings import is_missing, missing_texts
+from p2p_labeldp.data.user_tables.number_formats import number
+from p2p_labeldp.data.user_tables.spellings import folded
+
+TOTALS = frozenset({
+    *("total", "totals", "sum", "sums", "grand total", "mean", "means", "average", "averages", "median"),
+    *("gesamt", "summe", "insgesamt", "mittelwert", "durchschnitt", "somme", "moyenne", "suma", "promedio", "media"),
+})  # fmt: skip
+_LAST = 10  # rows at the end that can be totals
+_SUMMARY = re.compile(
+    r"(?i)((sub-?|grand )?totals?|(zwischen)?summe|gesamt)\b.*|.+ total"
+    rf"|({'|'.join(sorted(TOTALS))}|sd|std|min|max|minimum|maximum|count)[.:]?( ?\(.*\))?"
+)
+"""Texts that mark a row of totals anywhere, if they stand among ids or numbers."""
+_SAMPLE = 200  # rows that show what the first column holds
+
+
+def real_rows(
+    columns: list[Cells], names: list[str], lines: npt.NDArray[np.int64]
+) -> tuple[npt.NDArray[np.bool_], list[str]]:
+    """Which rows are about a person, and notes on the others."""
+    filled = np.zeros(len(lines), dtype=np.int64)
+    repeated = np.ones(len(lines), dtype=np.bool_)
+    written = np.zeros(len(lines), dtype=np.bool_)
+    for column, name in zip(columns, names, strict=True):
+        filled += ~missing_texts(column)[column.codes]
+        if not filled.all():
+            written |= np.array([text != "" for text in column.texts], dtype=np.bool_)[column.codes]
+        if repeated.any():
+            same = [" ".join(text.split()) == name for text in column.texts] if name else [True] * len(column.texts)
+            repeated &= np.array(same, dtype=np.bool_)[column.codes]
+    kept, notes = filled > 0, []
+    if (written & ~kept).any():
+        notes.append(f"line {_places(lines[written & ~kept])} is left out: all its values are missing")
+    repeated &= kept
+    if repeated.any():
+        notes.append(f"the header is repeated in line {_places(lines[repeated])}, which is left out")
+        kept &= ~repeated
+    if remarks := _remarks(columns, filled):  # their texts are not quoted, because they can name a person
+        notes.append(f"line {_places(lines[remarks])} is left out: it has one text only, like a heading or footnote")
+        kept[remarks] = False
+    for row in np.flatnonzero(kept)[:2].tolist():
+        text = _second_header(columns, row)
+        if text is None:
+            break
+        notes.append(f"line {lines[row]} is left out: {text[:40]!r} belongs to a second header or to units")
+        kept[row] = False
+    totals = {row: columns[0][row] for row in _summaries(columns) if kept[row]}
+    for row in np.flatnonzero(kept)[::-1][:_LAST].tolist():
+        text = totals.get(row) or _total(columns, row)
+        if text is None:
+            break
+        totals[row] = text
+    if rows := sorted(totals):
+        notes.append(
+            f"line {_places(lines[rows])} is left out: {totals[rows[0]][:40]!r} shows that it is a row of totals or"
+            " averages"
+        )
+        kept[rows] = False
+    return kept, notes
+
+
+def _places(lines: npt.NDArray[np.int64]) -> str:
+    return ", ".join(map(str, lines[:5].tolist())) + (", ..." if len(lines) > 5 else "")
+
+
+def _remarks(columns: list[Cells], filled: npt.NDArray[np.int64]) -> list[int]:
+    """Rows whose only value is a text that no other row has: in the first column, or below the table."""
+    alone = np.flatnonzero(filled == 1)
+    if not len(alone) or np.median(filled[filled > 0]) < 3:
+        return []
+    below = alone[alone > np.flatnonzero(filled > 1)[-1]]
+    found = []
+    for place, column in enumerate(columns):
+        rows = below if place else alone
+        once = rows[column.counts()[column.codes[rows]] == 1].tolist()
+        found += [row for row in once if not is_missing(column[row]) and number(column[row], "") is None]
+    return sorted(found)
+
+
+def _summaries(columns: list[Cells]) -> list[int]:
+    """Rows of numbers with a word such as 'Subtotal' in place of an id. Among words, 'Total hip' is a category."""
+    first, *others = columns
+    sample = [text for text in first[:_SAMPLE] if text]
+    numbered = sum(any(map(str.isdigit, text)) and not _SUMMARY.fullmatch(text) for text in set(sample))
+    if first.plain or numbered < 0.8 * len(set(sample)):
+        return []
+    codes = [code for code, text in enumerate(first.texts) if _SUMMARY.fullmatch(text)]
+    return [
+        row
+        for row in np.flatnonzero(np.isin(first.codes, codes)).tolist()
+        if all(is_missing(column[row]) or number(column[row], "") is not None for column in others)
+    ]
+
+
+def _second_header(columns: list[Cells], row: int) -> str | None:
+    """A text of a row that has words in all columns of numbers; None if it is an ordinary row."""
+    words = []
+    for column in columns:
+        sample = [text for text in column[row + 1 : row + 51] if not is_missing(text)]
+        if not sample or sum(number(text, "") is not None for text in sample) < 0.8 * len(sample):
+            continue
+        text = column[row]
+        if number(text, "") is not None:
+            return None
+        if not is_missing(text):
+            words.append(text)
+    return words[0] if len(words) > 1 else None
+
+
+def _total(columns: list[Cells], row: int) -> str | None:
+    """The word that makes a row one of totals; None if it is an ordinary row."""
+    for column in columns:
+        text = column[row]
+        if folded(text).rstrip(":") in TOTALS and np.count_nonzero(column.codes == column.codes[row]) == 1:
+            return text
+    return None
