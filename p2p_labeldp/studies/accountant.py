@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
+import reprlib
 import threading
-from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from numbers import Real
 from typing import TYPE_CHECKING, Any, TypeAlias, overload
 
 import msgspec
@@ -14,19 +16,13 @@ import numpy.typing as npt
 import p2p_labeldp
 from p2p_labeldp.accounting import planning, targets
 from p2p_labeldp.accounting.ledger import composing, dp_events
+from p2p_labeldp.accounting.ledger.history import AnyRelease, History, Subset
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
-from p2p_labeldp.accounting.ledger.releases import (
-    EVERYBODY,
-    LEARNER,
-    NoisySteps,
-    PureRelease,
-    Release,
-    UpdateRounds,
-    colluders_of,
-)
-from p2p_labeldp.accounting.ranges import check_delta, check_target
-from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError, UnsupportedComposition
+from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, NoisySteps, UpdateRounds, colluders_of
+from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
+from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.studies.arguments import own_errors
 from p2p_labeldp.studies.frames import frame_of
 
 if TYPE_CHECKING:
@@ -34,9 +30,6 @@ if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
 Floats: TypeAlias = npt.NDArray[np.float64]
-AnyRelease: TypeAlias = LabelRounds | NoisySteps | PureRelease | UpdateRounds
-Subset: TypeAlias = tuple[int, ...]
-"""Places of releases in the account."""
 USUAL_DELTA = 1e-5
 """Delta that is shown where no cluster size suggests one."""
 LARGEST_SHOWN = 10.0
@@ -78,20 +71,18 @@ class Accountant:
 
     def __init__(self, *, budget: tuple[float, float] | None = None) -> None:
         if budget is not None:
-            if np.shape(budget) != (2,):
+            if _numbers(budget, "budget").shape != (2,):
                 raise ConfigurationError(
                     f"{budget} given; (epsilon, delta) is needed, (2.0, 1e-5) for example", field="budget"
                 )
             budget = check_target(budget[0], "budget"), check_delta(budget[1], "budget")
         self._budget = budget
-        self._releases: list[AnyRelease] = []
-        self._of_all: Subset = ()
-        self._of_peer: dict[Hashable, Subset] = {}
-        self._earlier: tuple[Subset, ...] = ((),)  # of an account that was read from JSON
+        self._history = History()
         self._seeded = False
-        self._copied = False
+        self._process: int | None = os.getpid()  # the only process that can record; None in an unpickled copy
         self._lock = threading.RLock()
 
+    @own_errors
     def labels(
         self,
         *,
@@ -125,7 +116,8 @@ class Accountant:
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
         clusters = []
-        for size in [cluster_size] if isinstance(cluster_size, int) else cluster_size:
+        for given in cluster_size if isinstance(cluster_size, Iterable) else [cluster_size]:
+            size = check_count(given, "cluster_size")
             holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
             flip = flip_probability
             if epsilon is not None:
@@ -137,9 +129,12 @@ class Accountant:
         release = LabelRounds(clusters=tuple(clusters), num_classes=num_classes, rounds=rounds, target_epsilon=epsilon)
         if fresh:
             self.record(release, peers=peers)
+        elif peers is not None:
+            raise ConfigurationError("given with fresh=False; the peers are those of the last release", field="peers")
         else:
-            self._report_again(release, peers)
+            self._change(lambda history: history.with_same_flips(release))
 
+    @own_errors
     def dp_sgd(
         self,
         *,
@@ -163,6 +158,7 @@ class Accountant:
         """
         self.record(_noisy_steps(noise_multiplier, sampling_probability, steps), peers=peers)
 
+    @own_errors
     def updates(
         self,
         *,
@@ -223,15 +219,7 @@ class Accountant:
             BudgetExhausted: The releases would exceed the budget.
             PrivacyError: This is a copy in another process.
         """
-        with self._lock:
-            places = tuple(range(len(self._releases), len(self._releases) + len(releases)))
-            of_all, of_peer = self._of_all, self._of_peer
-            if peers is None:
-                of_all += places
-            else:
-                of_peer = {**of_peer, **{peer: of_peer.get(peer, ()) + places for peer in peers}}
-            self._change([*self._releases, *releases], of_all, of_peer)
-            self._seeded |= seeded
+        self._change(lambda history: history.with_releases(releases, peers), seeded=seeded)
 
     @overload
     def epsilon(self, delta: float | None = None, *, view: str = LEARNER) -> float: ...
@@ -248,12 +236,11 @@ class Accountant:
             ConfigurationError: A delta is out of range, the adversary is unknown, or delta is missing and no labels
                 were released in clusters.
         """
-        at = self._default_delta() if delta is None else delta
+        at = self._history.default_delta if delta is None else delta
         if at is None:
             raise ConfigurationError("missing; a number above 0 and below 1 is needed, 1e-5 for example", field="delta")
         colluders_of(view)
-        accounts = self._accounts()
-        return _each(at, lambda one: max(composing.epsilon(account, view, one) for account in accounts))
+        return _each(at, "delta", lambda one: self._history.epsilon(view, one))
 
     @overload
     def delta(self, epsilon: float, *, view: str = LEARNER) -> float: ...
@@ -270,24 +257,23 @@ class Accountant:
             ConfigurationError: An epsilon is out of range, or the adversary is unknown.
         """
         colluders_of(view)
-        accounts = self._accounts()
-        return _each(epsilon, lambda one: max(composing.delta(account, view, one) for account in accounts))
+        return _each(epsilon, "epsilon", lambda one: self._history.delta(view, one))
 
     @property
     def parts(self) -> tuple[AnyRelease, ...]:
         """All releases, in their order."""
-        return tuple(self._releases)
+        return self._history.releases
 
     @property
     def kind(self) -> str:
         """``exact`` if epsilon against the learner is exact, else ``bound``."""
-        accounts = self._accounts()
+        accounts = self._history.worst_counts
         exact = all(account.total() <= 1 and all(one.is_exact(LEARNER) for one in account) for account in accounts)
         return "exact" if exact else "bound"
 
     def frame(self) -> pd.DataFrame:
         """A row for each release: what it was, and its own epsilon against the learner."""
-        delta = self._default_delta() or USUAL_DELTA
+        delta = self._history.default_delta or USUAL_DELTA
         return frame_of(
             {
                 "release": one.describe(),
@@ -296,7 +282,7 @@ class Accountant:
                 "local_epsilon": one.epsilon(EVERYBODY, 0.0),
                 "kind": "exact" if one.is_exact(LEARNER) else "bound",
             }
-            for one in self._releases
+            for one in self.parts
         )
 
     def plot(self, *, views: Sequence[str] = (LEARNER, EVERYBODY), ax: Any = None) -> Any:
@@ -325,7 +311,7 @@ class Accountant:
         Raises:
             UnsupportedComposition: Nothing was released.
         """
-        return composing.losses(self._most(), view)
+        return composing.losses(self._history.largest_counts, view)
 
     def to_event(self) -> Any:
         """The releases as a ``ComposedDpEvent`` of dp-accounting, for neighbours that differ by ``REPLACE_ONE``.
@@ -333,18 +319,18 @@ class Accountant:
         Raises:
             UnsupportedComposition: dp-accounting has no event for a release; use ``to_pld``.
         """
-        return dp_events.event_of(self._most())
+        return dp_events.event_of(self._history.largest_counts)
 
     def to_json(self) -> str:
         """The releases and the budget, without any label or peer id."""
         saved = SavedAccount(
             version=p2p_labeldp.__version__,
             releases=self.parts,
-            together=tuple(sorted(self._subsets())),
+            together=tuple(sorted(self._history.subsets)),
             seeded=self._seeded,
             budget=self._budget,
         )
-        return msgspec.json.encode(saved).decode()
+        return msgspec.json.encode(saved, enc_hook=lambda numpy_number: numpy_number.item()).decode()
 
     @classmethod
     def from_json(cls, text: str | bytes) -> Accountant:
@@ -357,25 +343,26 @@ class Accountant:
             saved = msgspec.json.decode(text, type=SavedAccount)
         except (msgspec.MsgspecError, LabelDPError) as exc:
             raise ConfigurationError(f"not an account: {exc}", field="text") from exc
-        if not all(0 <= place < len(saved.releases) for subset in saved.together for place in subset):
+        counted = {place for subset in saved.together for place in subset}
+        if not saved.together or counted != set(range(len(saved.releases))):
             raise ConfigurationError("not an account: a release is missing", field="text")
         found = cls(budget=saved.budget)
-        found._releases, found._earlier, found._seeded = list(saved.releases), saved.together, saved.seeded
+        found._history, found._seeded = History(releases=saved.releases, unnamed=saved.together), saved.seeded
         return found
 
     def __repr__(self) -> str:
-        if not self._releases:
+        if not self.parts:
             return "Accountant: nothing was released"
-        count, most = len(self._releases), max(map(len, self._subsets()))
+        count, most = len(self.parts), max(map(len, self._history.subsets))
         said = f"Accountant: {count} release{'s' * (count > 1)}"
         if most < count:
             said += f", each label in at most {most}"
-        delta = self._default_delta() or USUAL_DELTA
+        delta = self._history.default_delta or USUAL_DELTA
         said += f"; epsilon {places_up(self.epsilon(delta))} at delta {digits_up(delta)} against the learner"
         said += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
         if self._seeded:
             said += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."
-        if self._copied:
+        if self._process != os.getpid():
             said += "\nThis copy from another process records nothing."
         return said
 
@@ -391,71 +378,29 @@ class Accountant:
     def __reduce__(self) -> tuple[Callable[[str], Accountant], tuple[str]]:
         return _copied, (self.to_json(),)
 
-    def _report_again(self, more: LabelRounds, peers: Iterable[Hashable] | None) -> None:
-        """Adds rounds to the last release of labels."""
-        with self._lock:
-            places = [place for place, one in enumerate(self._releases) if isinstance(one, LabelRounds)]
-            last = self._releases[places[-1]] if places else None
-            if not isinstance(last, LabelRounds) or msgspec.structs.replace(last, rounds=more.rounds) != more:
-                before = "none was released before" if last is None else f"the last release was: {last.describe()}"
-                raise UnsupportedComposition(
-                    f"{more.describe()}: only flips of the same clusters can be reused, and {before}; leave out"
-                    " fresh=False if the labels were flipped anew"
-                )
-            if peers is not None:
-                raise ConfigurationError(
-                    "given with fresh=False; the peers are those of the last release", field="peers"
-                )
-            releases = self._releases.copy()
-            releases[places[-1]] = msgspec.structs.replace(last, rounds=last.rounds + more.rounds)
-            self._change(releases, self._of_all, self._of_peer)
-
-    def _change(self, releases: list[AnyRelease], of_all: Subset, of_peer: dict[Hashable, Subset]) -> None:
-        """Replaces the content of the account, unless the budget forbids it."""
-        if self._copied:
+    def _change(self, changed: Callable[[History], History], *, seeded: bool = False) -> None:
+        """Replaces the history, unless the budget forbids it."""
+        if self._process != os.getpid():
             raise PrivacyError(
                 "this accountant is a copy in another process, and the original would miss its releases; use n_jobs=1,"
                 " joblib.parallel_config('threading'), or a new Accountant()"
             )
-        before = self._releases, self._of_all, self._of_peer
-        self._releases, self._of_all, self._of_peer = releases, of_all, of_peer
-        if self._budget is not None:
-            largest, delta = self._budget
-            if (spent := self.epsilon(delta)) > largest:
-                self._releases, self._of_all, self._of_peer = before
-                raise BudgetExhausted(
-                    f"epsilon would be {spent:.4g} at delta {delta:g}, above the budget of {largest:g}; nothing was"
-                    " released"
-                )
-
-    def _default_delta(self) -> float | None:
-        """1/s^2 of the smallest cluster; None if there is none of two or more."""
-        sizes = [release.smallest for release in self._releases if isinstance(release, LabelRounds)]
-        return 1 / min(sizes) ** 2 if min(sizes, default=1) > 1 else None
-
-    def _subsets(self) -> set[Subset]:
-        """Releases that some label was in together."""
-        own = set(self._of_peer.values()) or {()}
-        return {earlier + self._of_all + one for earlier in self._earlier for one in own}
-
-    def _accounts(self) -> list[Counter[Release]]:
-        """How often a label was released in which way, for each label that could have the largest epsilon."""
-        kinds = composing.kinds(self._releases)
-        counts = {frozenset(Counter(kinds[place] for place in subset).items()) for subset in self._subsets()}
-        found: list[Counter[Release]] = [Counter(dict(count)) for count in counts]
-        return [one for one in found if not any(one < other for other in found)]
-
-    def _most(self) -> Counter[Release]:
-        """How often a label was released in which way at most."""
-        found: Counter[Release] = Counter()
-        for account in self._accounts():
-            found |= account
-        return found
+        with self._lock:
+            history = changed(self._history)
+            if self._budget is not None:
+                largest, delta = self._budget
+                if (spent := history.epsilon(LEARNER, delta)) > largest:
+                    raise BudgetExhausted(
+                        f"epsilon would be {spent:.4g} at delta {delta:g}, above the budget of {largest:g}; nothing was"
+                        " released"
+                    )
+            self._history = history
+            self._seeded |= seeded
 
 
 def _copied(text: str) -> Accountant:
     found = Accountant.from_json(text)
-    found._copied = True
+    found._process = None
     return found
 
 
@@ -463,8 +408,15 @@ def _noisy_steps(noise_multiplier: float, sampling_probability: float, steps: in
     return NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=steps)
 
 
-def _each(values: float | Sequence[float] | Floats, of: Callable[[float], float]) -> float | Floats:
+def _numbers(values: object, name: str) -> Floats:
+    found = np.asarray(values, dtype=object)
+    if not all(isinstance(one, Real) and not isinstance(one, bool) for one in found.flat):
+        raise ConfigurationError(f"{reprlib.repr(values)} given; only numbers are possible", field=name)
+    return found.astype(np.float64)
+
+
+def _each(values: object, name: str, of: Callable[[float], float]) -> float | Floats:
     """A number for a number, an array for an array."""
-    if np.ndim(values) == 0:
-        return of(values)  # type: ignore[arg-type]  # a number
-    return np.array([of(float(value)) for value in np.asarray(values)])
+    numbers = _numbers(values, name)
+    found = [of(float(value)) for value in numbers.flat]
+    return np.array(found).reshape(numbers.shape) if numbers.ndim else found[0]

@@ -23,6 +23,7 @@ ARGUMENTS = {
     "data.test_share": "test_size",
     "clusters.count": "clusters",
     "clusters.minimum_size": "minimum_size",
+    "mechanism.kind": "mechanism",
     "mechanism.target_epsilon": "epsilon",
     "mechanism.flip_probability": "flip_probability",
     "mechanism.tolerated_loss": "tolerated_loss",

@@ -158,6 +158,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             copy._shared_accountant = self.accountant_
         return copy
 
+    def __getstate__(self) -> dict[str, Any]:
+        """Creates the accountant before the classifier is copied, so that the copy does not start its own."""
+        return {**super().__getstate__(), **({} if self.accountant else {"_shared_accountant": self.accountant_})}
+
     def __sklearn_tags__(self) -> Any:
         tags = super().__sklearn_tags__()
         tags.classifier_tags.poor_score = True  # on the few rows of scikit-learn's checks

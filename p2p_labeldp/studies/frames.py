@@ -7,11 +7,14 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import numpy.typing as npt
+from msgspec.structs import replace
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, naming
 
 if TYPE_CHECKING:
     import pandas as pd
+
+    from p2p_labeldp.data.user_tables import TableReading
 
 
 def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
@@ -44,21 +47,18 @@ class Tabular:
         return html
 
 
-def feature_matrix(X: Any, names: tuple[str, ...] | None) -> npt.NDArray[np.float64]:
-    """Features as numbers, in the order of ``names``; without names as they are given.
-
-    A frame can have more columns, in any order. ``colour=red`` stands for rows in which ``colour`` is ``red``, and
-    ``age missing`` for rows without an ``age``, as tables are read.
+def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float64]:
+    """Features as numbers. A frame is read as the training frame was; it can have more columns, in any order.
 
     Raises:
-        ConfigurationError: A column is missing, or a value is not a number.
+        ConfigurationError: A column is missing, or a value is not understood.
     """
-    columns = getattr(X, "columns", None)
+    if reading is not None and hasattr(X, "columns"):
+        columns = {str(column): column for column in X.columns}
+        encoded = columns.keys() >= set(reading.features) and any(one.name not in columns for one in reading.columns)
+        X = X[[columns[name] for name in reading.features]] if encoded else _read(X, reading)
     try:
-        if names is None or columns is None:
-            found = np.asarray(X, dtype=np.float64)
-        else:
-            found = np.column_stack([_feature(X, name) for name in names])
+        found = np.asarray(X, dtype=np.float64)
     except (TypeError, ValueError) as exc:
         raise ConfigurationError(f"not all features are numbers: {exc}", field="X") from exc
     if not np.isfinite(found).all():
@@ -66,14 +66,17 @@ def feature_matrix(X: Any, names: tuple[str, ...] | None) -> npt.NDArray[np.floa
     return found
 
 
-def _feature(frame: Any, name: str) -> npt.NDArray[np.float64]:
-    by_text = {str(column): column for column in frame.columns}
-    if name in by_text:
-        return np.asarray(frame[by_text[name]], dtype=np.float64)
-    if name.endswith(" missing") and (column := name.removesuffix(" missing")) in by_text:
-        return np.asarray(frame[by_text[column]].isna(), dtype=np.float64)
-    for column, original in by_text.items():
-        if name.startswith(f"{column}="):
-            cells = frame[original].fillna("missing").astype(str).str.strip()
-            return np.asarray(cells == name.removeprefix(f"{column}="), dtype=np.float64)
-    raise ConfigurationError(f"no column {name!r}, which the model was trained on", field="X")
+def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
+    from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+    from p2p_labeldp.data.user_tables.table import rows_of
+
+    # A gap stays an error in a column that had none in the training.
+    columns = tuple(
+        replace(one, median=np.nan) if isinstance(one, NumberColumn) and not one.marked else one
+        for one in reading.columns
+    )
+    with naming({"data.csv": "X"}):
+        found = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")
+    if found.problems:
+        raise ConfigurationError(f"{found.problems[0]}; correct or remove these rows", field="X")
+    return found.features

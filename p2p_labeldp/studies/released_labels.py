@@ -6,8 +6,11 @@ round in which all of them answer.
 
 from __future__ import annotations
 
+import reprlib
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, TypeAlias
 
 import numpy as np
@@ -15,6 +18,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import config
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.ledger.history import check_peers
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import UNIFORM_RR, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target
@@ -28,6 +32,7 @@ from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.studies.accountant import Accountant
+from p2p_labeldp.studies.arguments import own_errors
 from p2p_labeldp.studies.comparing import methods
 from p2p_labeldp.studies.seeds import Seed, seed_of
 
@@ -83,13 +88,12 @@ class ReleasedLabels:
         wrong = float(np.mean(self.flip_probability)) / (len(self.classes) - 1)
         right = 1 - float(np.mean(self.flip_probability))
         if not right > wrong:
-            raise ConfigurationError("these labels have no flip probability below the largest one", field="metric")
-
-        def score(estimator: Any, X: Any, y: Any) -> float:
-            agreeing = float(np.mean(np.asarray(estimator.predict(X)) == np.asarray(y)))
-            return (agreeing - wrong) / (right - wrong)
-
-        return score
+            raise ConfigurationError(
+                "these labels have no flip probability below the largest one; use scoring='accuracy', which does not"
+                " correct for noise",
+                field="metric",
+            )
+        return partial(_corrected_accuracy, right=right, wrong=wrong)  # can be pickled with a fitted search
 
     def __repr__(self) -> str:
         sizes = np.bincount(self.cluster)
@@ -97,6 +101,12 @@ class ReleasedLabels:
         return f"{len(self.y)} released labels of {len(self.classes)} classes, in {clusters}\n{self.accountant!r}"
 
 
+def _corrected_accuracy(estimator: Any, X: Any, y: Any, *, right: float, wrong: float) -> float:
+    agreeing = float(np.mean(np.asarray(estimator.predict(X)) == np.asarray(y)))
+    return (agreeing - wrong) / (right - wrong)
+
+
+@own_errors
 def release_labels(
     X: Any,
     y: npt.ArrayLike,
@@ -138,14 +148,16 @@ def release_labels(
     if mechanism not in MECHANISMS:
         raise ConfigurationError(f"{mechanism!r} given; one of {', '.join(MECHANISMS)} is possible", field="mechanism")
     check_target(epsilon, "epsilon")
+    if not isinstance(accountant, Accountant | None):
+        raise ConfigurationError(f"{reprlib.repr(accountant)} given; an Accountant is needed", field="accountant")
     values, labels = _indexed(y, classes)
     seed = seed_of(random_state, "random_state")
     if groups is None:
         cluster = _clustered(X, labels.size, clusters, minimum_size, num_classes=len(values), seed=seed)
     else:
-        cluster = _one_each("groups", np.unique(np.asarray(groups), return_inverse=True)[1], labels.size)
+        cluster = _one_each("groups", _distinct(groups, "groups")[1], labels.size)
     if peers is not None:
-        peers = _one_each("peers", list(peers), labels.size)
+        peers = _one_each("peers", check_peers(peers), labels.size)
     account = Accountant() if accountant is None else accountant
     sizes = np.bincount(cluster)
     chosen = None if mechanism == RESAMPLING else _mechanism(mechanism, epsilon, len(values))
@@ -174,29 +186,39 @@ def release_labels(
     )
 
 
+def _distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], Ids]:
+    """The different values in ascending order, and the index of each given value among them."""
+    given = np.asarray(values)
+    if given.ndim != 1 or not given.size:
+        raise ConfigurationError(f"shape {given.shape} given; a list of values, (n,), is needed", field=name)
+    # The NA of pandas cannot be compared.
+    if (given.dtype == object and any(one is None or str(one) == "<NA>" for one in given)) or (given != given).any():
+        raise ConfigurationError("a value is missing; leave out the rows without one", field=name)
+    try:
+        return np.unique(given, return_inverse=True)
+    except TypeError as exc:
+        raise ConfigurationError("numbers and texts are mixed; make all values numbers or texts", field=name) from exc
+
+
 def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArray[Any], Ids]:
     """The label space in the dtype of ``y``, and each row's index into it."""
-    given = np.asarray(y)
-    if given.ndim != 1 or not given.size:
-        raise ConfigurationError(f"shape {given.shape} given; one label for each row, (n,), is needed", field="y")
-    if (given != given).any():
-        raise ConfigurationError("a label is missing; leave out the rows without one", field="y")
-    try:
-        present, labels = np.unique(given, return_inverse=True)
-    except TypeError as exc:
-        raise ConfigurationError("numbers and texts are mixed; make all labels numbers or texts", field="y") from exc
+    present, labels = _distinct(y, "y")
     if classes is None:
-        if present.size > min(MAX_CLASSES, max(20, given.size // 5)):
+        if present.size > min(MAX_CLASSES, max(20, labels.size // 5)):
             raise ConfigurationError(
-                f"{present.size} different values in {given.size} rows are no classes; make ranges of them first",
+                f"{present.size} different values in {labels.size} rows are no classes; make ranges of them first",
                 field="y",
             )
         values = present
     else:
-        values = np.unique(np.asarray(list(classes)))
-        unknown = np.setdiff1d(present, values)
-        if unknown.size:
-            raise ConfigurationError(f"{str(unknown[0])!r} is in y but not in classes; add it", field="classes")
+        values = _distinct(list(classes) if isinstance(classes, Iterable) else classes, "classes")[0]
+        known = values.tolist()
+        unknown = [one for one in present.tolist() if one not in known]
+        if unknown:
+            raise ConfigurationError(f"{unknown[0]!r} is in y but not in classes; add it", field="classes")
+        with suppress(ValueError):  # a further class that the dtype of y cannot hold
+            if values.astype(present.dtype).tolist() == known:
+                values = values.astype(present.dtype)
         labels = np.searchsorted(values, present)[labels]
     if not 2 <= values.size <= MAX_CLASSES:
         raise ConfigurationError(f"{values.size} class given; 2 to {MAX_CLASSES} classes are possible", field="y")
@@ -205,6 +227,8 @@ def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArr
 
 def _clustered(X: Any, rows: int, count: int | None, minimum_size: int, *, num_classes: int, seed: int | None) -> Ids:
     """Clusters of the features. Fewer rows than ``minimum_size`` are one cluster."""
+    if hasattr(X, "toarray"):
+        raise ConfigurationError("a sparse matrix given; use X.toarray(), or give groups", field="X")
     try:
         features = np.asarray(X, dtype=np.float64)
     except (TypeError, ValueError) as exc:

@@ -15,6 +15,7 @@ from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import PureRelease
 from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.reports.rounding import digits_up, places_up
@@ -42,8 +43,8 @@ class Simulated(Tabular):
         model: A scikit-learn model trained on the reports; None if there were none.
         label_space: The classes.
         values: What ``predict`` returns for each class, shape (K,). Default: the names of the classes.
-        columns: Names of the model's features if ``X`` was a frame. Frames that are given later are matched by them.
-        accountant: What the round cost.
+        reading: How the columns were read if ``X`` was a frame. Later frames are read in the same way.
+        accountant: Privacy cost of the round; None if the true labels were released.
     """
 
     result: Result
@@ -51,7 +52,7 @@ class Simulated(Tabular):
     model: Any
     label_space: LabelSpace
     values: npt.NDArray[Any] | None = None
-    columns: tuple[str, ...] | None = None
+    reading: TableReading | None = None
     accountant: Accountant | None = None
 
     @property
@@ -90,7 +91,7 @@ class Simulated(Tabular):
         """
         if self.model is None:
             raise ConfigurationError("no peer reported, so there is no model", field="model")
-        found: npt.NDArray[Any] = self.classes_[self.model.predict(feature_matrix(X, self.columns)).astype(np.int64)]
+        found: npt.NDArray[Any] = self.classes_[self.model.predict(feature_matrix(X, self.reading)).astype(np.int64)]
         return found
 
     def score(self, X: Any, y: npt.ArrayLike) -> float:
@@ -194,12 +195,12 @@ def simulate(
         model=done.model,
         label_space=label_space,
         values=None if labels == "text" or y is None else _values(label_space, y, classes),
-        columns=None if table is None or not hasattr(X, "columns") else table.names,
+        reading=None if table is None else table.reading,
         accountant=_account_of(done, seeded=number is not None),
     )
 
 
-def _account_of(done: experiment.Run, *, seeded: bool) -> Accountant:
+def _account_of(done: experiment.Run, *, seeded: bool) -> Accountant | None:
     spent, mechanism = Accountant(), done.config.mechanism
     if done.basis.rosters:
         permuted = done.config.exchange.kind == PERMUTE
@@ -218,7 +219,9 @@ def _account_of(done: experiment.Run, *, seeded: bool) -> Accountant:
             target_epsilon=mechanism.target_epsilon,
         )
         spent.record(release, seeded=seeded)
-    elif done.result.views and math.isfinite(done.result.views[0].epsilon):
+    elif done.result.views:
+        if not math.isfinite(done.result.views[0].epsilon):
+            return None  # an empty account would state an epsilon of 0
         levels = {view.view: view.epsilon for view in done.result.views}
         everyone = None if levels["learner+all"] == levels["learner"] else levels["learner+all"]
         spent.record(

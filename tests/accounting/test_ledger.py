@@ -89,7 +89,7 @@ def test_each_adversary_has_an_account_of_its_own():
     steps = NoisySteps(noise_multiplier=1.0, sampling_probability=0.1, steps=10)
     updates = UpdateRounds(models=steps, report_epsilon=6.0, reports=3)
     assert updates.epsilon(MODELS, 1e-5) == steps.epsilon(MODELS, 1e-5)
-    assert updates.epsilon(LEARNER, 1e-5) == updates.epsilon(EVERYBODY, 1e-5) == 18.0
+    assert updates.epsilon(LEARNER, 1e-5) == updates.epsilon(EVERYBODY, 1e-5) == pytest.approx(18.0, abs=1e-4)
     labels = LabelRounds(clusters=(Members(size=10, flip_probability=0.1),))
     assert labels.delta(LEARNER, 0.5) < labels.delta("learner+1", 0.5) < labels.delta(EVERYBODY, 0.5)
     assert labels.epsilon("learner+10", 1e-3) == labels.epsilon(EVERYBODY, 1e-3) == local_epsilon(0.1)

@@ -1,9 +1,12 @@
 """One account for several releases of the same labels."""
 
 import copy
+import json
 import math
+import os
 import pickle
 
+import dp_accounting
 import numpy as np
 import pytest
 from sklearn.base import clone
@@ -86,7 +89,7 @@ def test_a_label_costs_only_the_releases_that_it_was_in():
 def test_adversaries_are_never_mixed():
     spent = Accountant()
     spent.updates(noise_multiplier=5.0, sampling_probability=0.1, rounds=10, report_epsilon=2.0, reports=3)
-    assert spent.epsilon(1e-5, view="learner") == 6.0
+    assert spent.epsilon(1e-5, view="learner") == pytest.approx(6.0, abs=1e-4)
     assert spent.epsilon(1e-5, view="models") < 1.0
     with pytest.raises(ConfigurationError, match="view: 'everybody' given"):
         spent.epsilon(1e-5, view="everybody")
@@ -178,3 +181,56 @@ def _infinite():
     spent = Accountant()
     spent.dp_sgd(noise_multiplier=1.0, sampling_probability=0.5, steps=1)
     return spent
+
+
+@pytest.mark.parametrize(("calls", "count"), [(1, 12), (12, 1), (3, 4)])
+def test_repeated_pure_releases_have_the_same_epsilon_in_dp_accounting(calls, count):
+    spent = Accountant()
+    for _ in range(calls):
+        spent.compose(dp_accounting.RandomizedResponseDpEvent(0.9, 2), count)
+    there = dp_accounting.pld.PLDAccountant(dp_accounting.NeighboringRelation.REPLACE_ONE).compose(spent.to_event())
+    assert spent.epsilon(1e-2) == pytest.approx(there.get_epsilon(1e-2), rel=5e-3)
+    assert spent.epsilon(1e-2) == pytest.approx(spent.to_pld().get_epsilon_for_delta(1e-2), rel=5e-3)
+    assert spent.delta(1.0) == pytest.approx(there.get_delta(1.0), rel=1e-2)
+
+
+@pytest.mark.parametrize("peers", [[], "ann", [1, 2, 1], [1, math.nan], [None], 3, [[1]]])
+def test_ids_that_would_make_epsilon_too_small_are_refused(peers):
+    spent = Accountant()
+    with pytest.raises(ConfigurationError, match=r"^peers: "):
+        spent.labels(cluster_size=10, flip_probability=0.1, peers=peers)
+    assert not spent.parts
+
+
+@pytest.mark.parametrize("together", [[], [[]]])
+def test_a_saved_account_must_count_each_release(together):
+    spent = Accountant()
+    spent.labels(cluster_size=10, flip_probability=0.1)
+    with pytest.raises(ConfigurationError, match="a release is missing"):
+        Accountant.from_json(json.dumps({**json.loads(spent.to_json()), "together": together}))
+
+
+def test_an_accountant_in_a_forked_process_records_nothing(monkeypatch):
+    spent = Accountant()
+    monkeypatch.setattr(os, "getpid", os.getppid)
+    with pytest.raises(PrivacyError, match="another process"):
+        spent.labels(cluster_size=10, flip_probability=0.1)
+
+
+def test_numbers_of_numpy_are_recorded_and_saved():
+    spent = Accountant()
+    spent.labels(cluster_size=np.int64(10), flip_probability=np.float64(0.1), rounds=np.int64(2))
+    assert Accountant.from_json(spent.to_json()).parts == spent.parts
+    with pytest.raises(ConfigurationError, match=r"^delta: \['x'\] given"):
+        spent.epsilon(["x"])
+
+
+def test_losses_beyond_the_grid_are_added_up():
+    spent = Accountant()
+    spent.updates(noise_multiplier=1.0, sampling_probability=0.1, rounds=1000, report_epsilon=50.0)
+    spent.labels(cluster_size=20, flip_probability=0.1)
+    assert 50_000 < spent.epsilon(1e-5) < 50_000 + math.log(9)
+
+
+def test_a_round_without_privacy_has_no_account():
+    assert p2p_labeldp.simulate(X=np.arange(60.0)[:, None], y=[0, 1] * 30, mechanism="none", seed=0).accountant is None

@@ -1,8 +1,10 @@
 """A scikit-learn classifier whose fits are counted, and labels that are released once."""
 
+import copy
 import pickle
 
 import numpy as np
+import pandas as pd
 import pytest
 from joblib import parallel_config
 from sklearn.base import clone
@@ -134,7 +136,7 @@ def test_groups_are_the_clusters():
         ({"clusters": 500}, "clusters: 500 given"),
         ({"X": [["a"]] * 120}, "X: not all features are numbers"),
         ({"y": np.arange(120.0)}, "y: 120 different values"),
-        ({"y": [np.nan] * 120}, "y: a label is missing"),
+        ({"y": [np.nan] * 120}, "y: a value is missing"),
     ],
 )
 def test_bad_input_is_one_line(arguments, line):
@@ -142,3 +144,51 @@ def test_bad_input_is_one_line(arguments, line):
     with pytest.raises(ConfigurationError) as caught:
         release_labels(**{"X": features, "y": labels, **arguments})
     assert str(caught.value).startswith(line)
+
+
+def test_copies_of_a_new_classifier_keep_its_account():
+    for copied in (copy.copy, copy.deepcopy):
+        model = LabelDPClassifier()
+        copied(model).fit(*rows())
+        assert len(model.accountant_.parts) == 1
+    with pytest.raises(PrivacyError):
+        pickle.loads(pickle.dumps(LabelDPClassifier())).fit(*rows())
+
+
+def test_given_classes_take_the_type_of_the_labels_if_it_can_hold_them():
+    features, words = rows()
+    assert release_labels(features, (words == "yes") * 1.0, classes=[0, 1]).y.dtype == np.float64
+    assert "perhaps" in release_labels(features, words, classes=["yes", "no", "perhaps"]).classes
+
+
+def test_the_scorer_can_be_pickled():
+    assert callable(pickle.loads(pickle.dumps(release_labels(*rows()).scorer())))
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("y", pd.Series(["a", None, "b"] * 40, dtype="string")),
+        ("groups", [None, "a"] * 60),
+        ("groups", np.zeros((120, 2))),
+        ("clusters", 2.5),
+        ("epsilon", "1"),
+        ("classes", 2),
+        ("peers", 3),
+        ("accountant", 3),
+    ],
+)
+def test_an_argument_of_another_type_is_named(name, value):
+    features, labels = rows()
+    with pytest.raises(ConfigurationError, match=f"^{name}: "):
+        release_labels(**{"X": features, "y": labels, name: value})
+
+
+def test_a_simulation_reads_new_frames_as_it_read_the_first():
+    ages = pd.array([None, *range(30, 59)] * 4, dtype="Int64")
+    frame = pd.DataFrame({"age": ages, "sex": ["male", "female", "Male", "female"] * 30})
+    run = simulate(X=frame, y=[1, 0] * 60, epsilon=5.0, seed=0)
+    encoded = np.column_stack([frame["age"].fillna(44), frame["age"].isna(), frame["sex"] == "female"])
+    assert (run.predict(frame) == run.predict(encoded)).all()
+    with pytest.raises(ConfigurationError, match=r"^X: sex 'other' was not in the training table"):
+        run.predict(frame.assign(sex="other"))

@@ -35,7 +35,7 @@ def test_columns_of_a_frame_are_found_by_name():
     done = simulate(X=frame, y=positive, epsilon=8.0, clusters=2, seed=1)
     others = frame[["colour", "weight", "age"]].assign(more=1)
     assert (done.predict(others) == done.predict(frame)).all()
-    with pytest.raises(ConfigurationError, match="X: no column 'age', which the model was trained on"):
+    with pytest.raises(ConfigurationError, match="X: the table has no column 'age'"):
         done.predict(frame.drop(columns="age"))
     with pytest.raises(ConfigurationError, match="X: a value is missing or infinite"):
         done.predict(frame.assign(age=np.nan))
@@ -114,7 +114,7 @@ def test_own_arrays_are_measured_and_compared():
 def test_private_updates_have_an_account_for_each_adversary():
     done = p2p_labeldp.federate(settings={"updates.rounds": 3, "data.peers": 100})
     assert done.result.rounds == 3
-    assert done.accountant.epsilon(1e-5, view="learner") == done.result.local.epsilon
+    assert done.accountant.epsilon(0.0, view="learner") == done.result.local.epsilon
     assert done.frame()["view"].tolist() == ["models", "learner"]
 
 

@@ -2,6 +2,7 @@
 
 - ``releases``: kinds of releases, with their guarantee against every adversary
 - ``label_rounds``: the kind that this package is about, rounds of flipped labels
+- ``history``: which label was in which releases
 - ``composing``: epsilon and delta of several releases together
 - ``privacy_profile``: delta over epsilon as an array, and as a privacy loss distribution
 - ``dp_events``: events of dp-accounting as releases, and back

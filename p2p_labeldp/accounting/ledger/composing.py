@@ -8,10 +8,12 @@ It is used where it gives less: for a tiny delta, and for losses beyond the grid
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from functools import lru_cache, reduce
 from typing import TYPE_CHECKING, TypeVar
 
+from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ledger.releases import Release
 from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
 from p2p_labeldp.errors import UnsupportedComposition
@@ -61,7 +63,12 @@ def losses(releases: Counts, view: str) -> PrivacyLossDistribution:
 
 @lru_cache(maxsize=64)
 def _composed(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLossDistribution:
-    each = [release.losses(view).self_compose(times) for release, times in releases]
+    each = []
+    for release, times in releases:
+        once = release.losses(view)
+        if once.get_delta_for_epsilon(math.inf) >= 1 - LEAST_DELTA:  # dp-accounting cannot compose only infinite losses
+            return privacy_profile.no_privacy()
+        each.append(once.self_compose(times))
     return reduce(lambda first, second: first.compose(second), each)
 
 

@@ -56,16 +56,19 @@ def event_of(releases: Counts) -> Any:
     """
     import dp_accounting as dp
 
-    return dp.ComposedDpEvent([dp.SelfComposedDpEvent(_event(release), times) for release, times in releases.items()])
+    return dp.ComposedDpEvent([_event(release, times) for release, times in releases.items()])
 
 
-def _event(release: Release) -> Any:
+def _event(release: Release, times: int) -> Any:
     import dp_accounting as dp
 
     if isinstance(release, NoisySteps):
         noise = dp.GaussianDpEvent(release.noise_multiplier)
-        return dp.SelfComposedDpEvent(dp.PoissonSampledDpEvent(release.sampling_probability, noise), release.steps)
+        return dp.SelfComposedDpEvent(
+            dp.PoissonSampledDpEvent(release.sampling_probability, noise), times * release.steps
+        )
     if isinstance(release, PureRelease):
         redrawn = 2 / (1 + math.exp(min(release.level, 700.0)))
-        return dp.SelfComposedDpEvent(dp.RandomizedResponseDpEvent(redrawn, 2), release.times)
+        # Written out, because PLDAccountant of dp-accounting 0.6 counts a self-composed randomized response only once.
+        return dp.ComposedDpEvent([dp.RandomizedResponseDpEvent(redrawn, 2)] * (times * release.times))
     raise UnsupportedComposition(f"dp-accounting has no event for: {release.describe()}; use to_pld()")

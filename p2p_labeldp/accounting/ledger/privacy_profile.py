@@ -176,3 +176,8 @@ def losses(profile: Floats) -> PrivacyLossDistribution:
     falling = np.minimum.accumulate(np.concatenate((mirrored[::-1], deltas)))  # rounding can make a delta rise
     masses = pld_pmf.create_pmf_pessimistic_connect_dots(INTERVAL, np.concatenate((-steps[:0:-1], steps)), falling)
     return PrivacyLossDistribution(masses)
+
+
+def no_privacy() -> PrivacyLossDistribution:
+    """The distribution of a release whose loss is always infinite."""
+    return losses(np.ones(EPSILONS.size))

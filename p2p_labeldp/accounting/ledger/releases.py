@@ -16,6 +16,9 @@ from typing import TYPE_CHECKING, Self
 import msgspec
 import numpy as np
 
+from p2p_labeldp.accounting.distributions.binomial import pmf, window
+from p2p_labeldp.accounting.distributions.hockey_stick import Pair
+from p2p_labeldp.accounting.distributions.lower_tail import TAIL
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, SubsampledGaussian
 from p2p_labeldp.accounting.ledger import privacy_profile
@@ -38,7 +41,7 @@ def colluders_of(view: str) -> int | None:
         return 0
     if view == EVERYBODY:
         return None
-    learner, _, number = view.partition("+")
+    learner, _, number = str(view).partition("+")
     if learner != LEARNER or not number.isdecimal() or len(number) > 9:
         raise ConfigurationError(
             f"{view!r} given; learner, learner+1 (or another number), learner+all or models is possible", field="view"
@@ -76,6 +79,8 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
 
 UNIFORM_RR = "uniform_rr"
 """Name of randomized response in configurations."""
+LARGEST_COMPOSED = 600.0
+"""Epsilon above which probabilities lose their digits, so that pure releases are only added up."""
 LEAST_NOISE = 0.1
 """Noise multiplier of a Gaussian mechanism below which its losses have no place on the grid and count as infinite."""
 
@@ -104,16 +109,34 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return self.level if self.with_members is None or view == LEARNER else self.with_members
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Sum of the levels: it holds at every delta."""
-        return self.times * self._level(view)
+        """The level of one release. For several, that of as many randomized responses."""
+        total = self.times * self._level(view)
+        if self.times == 1:
+            return total
+        found = self._responses(view).epsilon(delta)
+        return min(total, found) if found < LARGEST_COMPOSED else total
 
     def delta(self, view: str, epsilon: float) -> float:
-        """That of one randomized response at the sum of the levels, the worst mechanism there is."""
-        wrong = 1 / (1 + math.exp(min(self.times * self._level(view), 700.0)))
-        return max(0.0, 1 - wrong - math.exp(min(epsilon, 700.0)) * wrong)
+        """That of as many randomized responses."""
+        if epsilon >= self.times * self._level(view):
+            return 0.0
+        return self._responses(view).delta(min(epsilon, LARGEST_COMPOSED))
+
+    def _responses(self, view: str) -> Pair:
+        """Distributions of the number of flips in ``times`` randomized responses, which dominate all such releases."""
+        level = self._level(view)
+        flip = 1 / (1 + math.exp(min(level, 700.0)))
+        mean = self.times * flip
+        first, last = window(self.times, mean, mean, mean * (1 - flip), TAIL)
+        left = pmf(self.times, flip, first, last)
+        losses = level * (self.times - 2 * np.arange(first, last + 1))
+        # Outcomes with a negative loss add nothing to delta.
+        return Pair(left=left, right=left * np.exp(-np.maximum(losses, 0.0)), omitted=2 * TAIL)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """That of randomized response."""
+        """That of as many randomized responses."""
+        if self.times * self._level(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
+            return privacy_profile.losses(privacy_profile.of_pair(self._responses(view)))
         return privacy_profile.losses(privacy_profile.pure(self._level(view))).self_compose(self.times)
 
     def is_exact(self, view: str) -> bool:
@@ -221,7 +244,7 @@ def _noisy_steps(steps: NoisySteps) -> PrivacyLossDistribution:
     once = steps.sampling_probability == 1  # then all steps are one Gaussian mechanism
     noise = steps.noise_multiplier / math.sqrt(steps.steps if once else 1)
     if noise < LEAST_NOISE:
-        return privacy_profile.losses(np.ones(privacy_profile.EPSILONS.size))
+        return privacy_profile.no_privacy()
     step = pld.from_gaussian_mechanism(
         noise,
         sampling_prob=steps.sampling_probability,

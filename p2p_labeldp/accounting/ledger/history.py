@@ -1,0 +1,126 @@
+"""Records which label was in which releases, and finds the labels that can have the largest privacy loss."""
+
+from __future__ import annotations
+
+import reprlib
+from collections import Counter
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import TypeAlias
+
+import msgspec
+
+from p2p_labeldp.accounting.ledger import composing
+from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds
+from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease, Release, UpdateRounds
+from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
+
+AnyRelease: TypeAlias = LabelRounds | NoisySteps | PureRelease | UpdateRounds
+Subset: TypeAlias = tuple[int, ...]
+"""Places of releases in a history."""
+
+
+@dataclass(frozen=True, kw_only=True, eq=False)
+class History:
+    """Releases and the labels in them. A history never changes, so a refused release leaves no trace.
+
+    Args:
+        releases: All releases, in their order.
+        unnamed: Releases that a label without an id was in together. Every peer can have such a label.
+        of_peer: Further releases of each peer with an id.
+    """
+
+    releases: tuple[AnyRelease, ...] = ()
+    unnamed: tuple[Subset, ...] = ((),)
+    of_peer: Mapping[Hashable, Subset] = field(default_factory=dict)
+
+    def with_releases(self, more: Sequence[AnyRelease], peers: Iterable[Hashable] | None) -> History:
+        """Adds releases of the labels of ``peers``, or of all labels.
+
+        Raises:
+            ConfigurationError: ``peers`` are not different ids.
+        """
+        releases = (*self.releases, *more)
+        places = tuple(range(len(self.releases), len(releases)))
+        if peers is None:
+            return replace(self, releases=releases, unnamed=tuple(one + places for one in self.unnamed))
+        changed = {peer: self.of_peer.get(peer, ()) + places for peer in check_peers(peers)}
+        return replace(self, releases=releases, of_peer={**self.of_peer, **changed})
+
+    def with_same_flips(self, more: LabelRounds) -> History:
+        """Adds rounds to the last release of labels.
+
+        Raises:
+            UnsupportedComposition: The last release of labels has other clusters, or there is none.
+        """
+        places = [place for place, one in enumerate(self.releases) if isinstance(one, LabelRounds)]
+        last = self.releases[places[-1]] if places else None
+        if not isinstance(last, LabelRounds) or msgspec.structs.replace(last, rounds=more.rounds) != more:
+            before = "none was released before" if last is None else f"the last release was: {last.describe()}"
+            raise UnsupportedComposition(
+                f"{more.describe()}: only flips of the same clusters can be reused, and {before}; leave out"
+                " fresh=False if the labels were flipped anew"
+            )
+        releases = list(self.releases)
+        releases[places[-1]] = msgspec.structs.replace(last, rounds=last.rounds + more.rounds)
+        return replace(self, releases=tuple(releases))
+
+    def epsilon(self, view: str, delta: float) -> float:
+        """Largest epsilon of a label."""
+        return max(composing.epsilon(counts, view, delta) for counts in self.worst_counts)
+
+    def delta(self, view: str, epsilon: float) -> float:
+        """Largest delta of a label."""
+        return max(composing.delta(counts, view, epsilon) for counts in self.worst_counts)
+
+    @property
+    def default_delta(self) -> float | None:
+        """1/s^2 of the smallest cluster; None if there is none of two or more."""
+        sizes = [release.smallest for release in self.releases if isinstance(release, LabelRounds)]
+        return 1 / min(sizes) ** 2 if min(sizes, default=1) > 1 else None
+
+    @property
+    def subsets(self) -> set[Subset]:
+        """Releases that some label was in together."""
+        own = set(self.of_peer.values()) or {()}
+        return {unnamed + one for unnamed in self.unnamed for one in own}
+
+    @cached_property
+    def worst_counts(self) -> list[Counter[Release]]:
+        """Number of releases of each kind, for each label that could have the largest epsilon."""
+        kinds = composing.kinds(self.releases)
+        counts = {frozenset(Counter(kinds[place] for place in subset).items()) for subset in self.subsets}
+        found: list[Counter[Release]] = [Counter(dict(count)) for count in counts]
+        return [one for one in found if not any(one < other for other in found)]
+
+    @property
+    def largest_counts(self) -> Counter[Release]:
+        """Largest number of releases of each kind that a label was in."""
+        found: Counter[Release] = Counter()
+        for counts in self.worst_counts:
+            found |= counts
+        return found
+
+
+def check_peers(peers: Iterable[Hashable]) -> list[Hashable]:
+    """Returns the ids as a list.
+
+    Raises:
+        ConfigurationError: There is no id, or an id is missing or repeated. Each would make epsilon too small.
+    """
+    try:
+        ids = [] if isinstance(peers, str | bytes) else list(peers)
+        counts = Counter(ids)
+        usable = bool(ids) and all(one is not None and one == one for one in counts)  # NaN differs from itself
+    except TypeError:
+        usable = False
+    if not usable:
+        given = " ".join(reprlib.repr(peers).split())
+        raise ConfigurationError(f"{given} given; a list with a number or text for each label is needed", field="peers")
+    [(peer, times)] = counts.most_common(1)
+    if times > 1:
+        raise ConfigurationError(
+            f"{peer} given {times} times; the guarantee is for one label, so keep one row for each peer", field="peers"
+        )
+    return ids
