@@ -4,7 +4,7 @@ To call:
 
 - ``guarantee``: one (epsilon, delta) and the adversary it holds against
 - ``views``: all guarantees of a cluster or of a planned roster, one for each adversary
-- ``planning``: the smallest flip probabilities of rosters whose members may not answer, and what a peer checks
+- ``planning``: the smallest flip probabilities of rosters whose members can fail, and what a peer checks
 - ``targets``: the smallest flip probability for several targets; the smallest cluster for a flip probability
 - ``cluster``: exact epsilon and delta of one cluster against the learner
 - ``shuffle``: the same with a trusted shuffler, exact and by published bounds

@@ -2,9 +2,9 @@
 
 A mate that asked you gives the learner your box, opened; and mates know who asked them. With R rounds of one set of
 flips each of the t mates draws R times. The victim is hit with probability p = 1 - (1 - 1/s)^(tR); then its flipped
-label is known: the local guarantee. Else, of the h = s-t-1 other honest members u distinct ones are hit (D = tR draws,
-uniform over the s - 1 cells other than the victim), j of whom have true label one and a flipped label one. What the
-learner still has not seen is the reports of the s - t honest members:
+label is known: the local guarantee. Otherwise D = tR draws are uniform over the s - 1 members other than the victim.
+They hit u of the h = s-t-1 other honest members. Among these u, j have true label one, and a have flipped label one.
+The learner also sees the reports of the s - t honest members:
 
 - with query logs it knows which of them asked the coalition, so the n ~ Bin(R(s-t), 1 - t/s) others are draws from the
 s-t

@@ -21,7 +21,7 @@ from p2p_labeldp.accounting.five_digits import numbers, step_of, steps
 FAR = 9  # sizes whose search starts far away; that of the others starts from an interpolation between these
 WIDE = np.linspace(0.3, 1.0, 12)  # first pools of these, as shares of the way from the lowest pool to all members
 FIRST_SLOPE = -10.0  # of ln delta against ln flip
-STEEPEST, FLATTEST = -60.0, -4.0  # slopes that are believed
+STEEPEST, FLATTEST = -60.0, -4.0  # plausible slopes
 LONGEST = 0.7  # step in ln flip
 BISECT = 12  # steps for one pool, after which intervals are halved
 

@@ -1,4 +1,4 @@
-"""What a report says about privacy: an (epsilon, delta) and whose eyes it holds against."""
+"""A privacy guarantee: epsilon, delta and the adversary that they hold against."""
 
 from __future__ import annotations
 

@@ -2,10 +2,11 @@
 
 Everyone keeps its label with probability 1 - f and tells each other one with q = f/(K-1). The victim's label is a or b.
 
-**Bound.** Others tell, with probability Kq, a uniform label, else the truth (1 - f >= 1/K). Let the learner see who of
-them told the truth or a uniform label other than a, b, and what; whether the victim told a or b; and which reports come
-from the n others, n ~ Bin(s-1, 2q), who told a or b by the blanket, or from the victim. Nothing of it but the last
-depends on the victim's label, and when the victim told neither, nothing does. So with N ~ Bin(r, (n+1)/s) such reports,
+**Bound.** Others tell, with probability Kq, a uniform label, else the truth (1 - f >= 1/K). Let the learner see which
+others output their true label or a uniform label other than a, b, and these outputs. It also sees whether the victim's
+output is in {a, b}. The remaining n ~ Bin(s-1, 2q) others drew a or b uniformly. The learner sees which reports come
+from the group of these n and the victim. Nothing of it but the last depends on the victim's label, and when the victim
+told neither, nothing does. So with N ~ Bin(r, (n+1)/s) such reports,
 
     delta(eps) <= (1-f+q) E_{n,N} [ HS_eps of T_a ],  T_a ~ Bin(N, M_a/(n+1)),
     M_a = Bin(n, 1/2) + the victim's bit, which is the right one with probability (1-f)/(1-f+q).
@@ -13,14 +14,14 @@ depends on the victim's label, and when the victim told neither, nothing does. S
 Relabelling a and b swaps the two laws, so one direction is both. For a permutation N = n + 1 and T_a = M_a, and the
 bound is attained for K >= 3, where all others have a third label.
 
-For large clusters n and N are taken in cells, bounded by their smallest n (fewer others hide less) and largest N
-(leaving reports out is post-processing), N's law by that of the cell's largest n (it grows with n, and delta grows with
-N).
+For large clusters, n and N are grouped into cells. A cell is bounded by its smallest n (fewer others hide less) and its
+largest N (leaving reports out is post-processing). N has the distribution of the cell's largest n, because N grows with
+n and delta grows with N.
 
 The three-category law is what the learner sees when all others have a third label and labels other than a, b are taken
-together: the same without being told n, or whether the victim told a or b. For K = 3 that is all there is to see, and
-it is the worst data as far as enumeration goes (s <= 16); for K >= 4 it is neither, so it is shown beside the bound and
-never instead of it.
+together: the same without being told n, or whether the victim told a or b. For K = 3 this is the learner's whole view,
+and the worst data in all enumerated cases (s <= 16). Both statements fail for K >= 4. So this distribution is only
+shown beside the bound.
 """
 
 from __future__ import annotations
@@ -122,7 +123,7 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
     number of ones are seen. Times ``mass``.
 
     Raises:
-        ConfigurationError: So many others that the laws would take more than a gigabyte.
+        ConfigurationError: The distributions would take more than a gigabyte.
     """
     mean = others * hiding
     first, last = window(others, mean, mean, mean * (1 - min(1.0, hiding)), TAIL)

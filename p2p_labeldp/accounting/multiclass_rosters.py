@@ -1,18 +1,19 @@
 """K classes: what a roster promises, whoever of it fails to answer. The bound of ``multiclass``, for every pool.
 
-A roster names s peers, of whom any p answer (``planning``); r ~ Bin(s, p/s) of the s asks find an answer, and reports
-leave only if r >= h. Given r, they are r draws from a pool of p, for which ``multiclass`` proves, with q = f/(K-1),
+A roster names s peers, and any p of them answer (``planning``). Then r ~ Bin(s, p/s) of the s requests get an answer.
+Peers report only if r >= h. Given r, they are r draws from a pool of p, for which ``multiclass`` proves, with q =
+f/(K-1),
 
     delta_{r,p}(eps) <= (1-f+q) E_n E_N [ D(n, N) ],   n ~ Bin(p-1, 2q),   N ~ Bin(r, (n+1)/p),
 
 D(n, N) being the divergence of T ~ Bin(N, M/(n+1)), M = Bin(n, 1/2) + the victim's bit, wrong with probability
-q/(1-f+q). What is promised is the largest over p of sum_{r>=h} P(r) delta_{r,p}(eps): a maximum of certified bounds, so
+q/(1-f+q). The guarantee is the largest over p of sum_{r>=h} P(r) delta_{r,p}(eps). A maximum of certified bounds is
 certified. The exact three-category law, which only K = 3 has and only as far as enumeration goes, is not used.
 
 With t mates beside the learner, as in ``planning``: one of them asked the victim, which costs the local delta, or at
 most 2t members are known, and n ~ Bin(p-2t-1, 2q) of the others.
 
-D depends on neither s, f nor K but through the wrong bit, so the laws behind it are kept. Four facts make it cheap:
+D depends on s, f and K only through the wrong bit, so its distributions are cached. Four facts make it cheap:
 
 - D grows with N: leaving reports out is post-processing. It falls with n: told which reports come from one of n + 1
   others, one has at most N of n + 1 members left. So n and N are taken in cells, D by the least n and the largest N.
@@ -209,7 +210,7 @@ class _Question:
         self._tables: dict[tuple[int, int], tuple[npt.NDArray[np.int64], Floats, Floats]] = {}
 
     def bound(self, first: int, last: int) -> float:
-        """Of the worst of the pools ``first`` .. ``last``, holding included; at most the local delta."""
+        """Delta of the worst of the pools ``first`` .. ``last``, holding included; at most the local delta."""
         reports = list(self._reports(last))
         held = math.fsum(weight for _, weight in reports) + TAIL
         if held * self.local <= 2 * TAIL:

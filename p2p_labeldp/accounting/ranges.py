@@ -41,7 +41,6 @@ def check_delta(delta: float, field: str = "delta") -> float:
 
 
 def check_flip(flip_probability: float, num_classes: int = 2) -> float:
-    """0 to (K - 1)/K. What is smaller than can be accounted for counts as no flip, of which every delta and epsilon is
-    larger."""
+    """0 to (K - 1)/K. A probability below ``LEAST_FLIP`` counts as 0, which only increases delta and epsilon."""
     flip = check_flip_probability(flip_probability, num_classes)
     return flip if flip >= LEAST_FLIP else 0.0

@@ -141,8 +141,8 @@ class _Asked:
 def least_size(*, flip_probability: float, target_epsilon: float, delta: float | None = None, most: int = 10**6) -> int:
     """The cluster size from which the target holds against the learner: it does, and one member less does not.
 
-    At delta = 1/s^2 a very small cluster can hold a target that a larger one misses, since its delta is large; the size
-    returned is the one above all such gaps, to the resolution of a search by doubling.
+    At delta = 1/s^2 a very small cluster can meet a target that a larger one misses, since its delta is large. The
+    returned size is above all such gaps that a search by doubling finds.
 
     Args:
         flip_probability: f.

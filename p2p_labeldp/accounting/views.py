@@ -1,4 +1,4 @@
-"""Who learns what: one ``Guarantee`` per view, for every report and table.
+"""Computes one ``Guarantee`` for each adversary, for every report and table.
 
 - ``learner``: the learner alone, at delta (1/s^2 unless given).
 - ``learner+t``: with t mates that follow the protocol and keep query logs. At 1/s^2 it is nearly the local value,
@@ -56,7 +56,7 @@ def views(
         num_classes: K.
         reports: r of each round; s if not given.
         rounds: R.
-        fresh: Whether each round flips afresh.
+        fresh: Whether each round draws new flips.
 
     Raises:
         ConfigurationError: An argument out of range.

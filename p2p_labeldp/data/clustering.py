@@ -1,9 +1,9 @@
 """Public clustering of features: which cluster a peer belongs to.
 
 Fitted once on features alone (labels are no argument), then carried in the signed manifest as plain numbers, from
-which each peer finds the cluster of its single row. A peer and the learner must never disagree by a rounding, so
-``Clustering.assign`` decides by distances that are added up feature after feature in elementwise arithmetic, which
-IEEE 754 makes the same for one row and for many. Matrix products only exclude centroids that are certainly not nearest.
+which each peer finds the cluster of its single row. A peer and the learner must never disagree because of rounding. So
+``Clustering.assign`` adds up distances feature after feature, in elementwise arithmetic. IEEE 754 makes the result the
+same for one row and for many. Matrix products only exclude centroids that are certainly not nearest.
 """
 
 from __future__ import annotations
@@ -148,17 +148,17 @@ def fit(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: int) ->
 def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: int) -> Clustered:
     """Standardises the features, runs KMeans, and merges clusters that are too small.
 
-    Merging: the smallest cluster below ``minimum_size`` (of equally small ones the lowest-numbered) joins the cluster
-    whose centroid is nearest to its own; the centroid of the union is the mean weighted by size; repeated until every
-    cluster is large enough. Smallest first, because a large cluster then grows by few strangers, while the other way
-    round two clusters that are nearly large enough would needlessly be joined. Sizes are those that ``assign``
-    gives, not KMeans' own, so they are the ones the peers will see.
+    The smallest cluster below ``minimum_size`` joins the cluster with the nearest centroid; the lowest number breaks a
+    tie. The centroid of the union is the mean weighted by size. This repeats until every cluster is large enough.
+    Smallest first, because a large cluster then grows by few strangers, while the other way round two clusters that are
+    nearly large enough would needlessly be joined. Sizes are those that ``assign`` gives, not KMeans' own, so they are
+    the ones the peers will see.
 
     Args:
         features: Public features of all peers, shape (n, d).
         count: Number of KMeans clusters.
         minimum_size: Least members of a cluster.
-        seed: Of the study; clustering is ordinal 1 of the DATA stream.
+        seed: Seed of the run; clustering is ordinal 1 of the DATA stream.
 
     Raises:
         ConfigurationError: Fewer rows than clusters or than the minimum, or features that are not finite numbers.
@@ -207,7 +207,7 @@ def _standard(rows: Floats) -> tuple[Floats, Floats]:
 
 
 def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_]:
-    """Returns which features keep their scale: those of 0 and 1, which stand for categories and gaps.
+    """Returns which features keep their scale: features of 0 and 1, which mark categories and gaps.
 
     Divided by its standard deviation, a category of 1 % is ten units away from all other rows. K-means then spends its
     centroids on rare categories and ignores the measurements.

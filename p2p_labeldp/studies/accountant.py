@@ -104,7 +104,7 @@ class Accountant:
             num_classes: Number of classes.
             tolerated_loss: Share of members that may fail to answer; None if all answer.
             rounds: Rounds that report the same flipped labels.
-            fresh: Whether labels were flipped anew. False adds rounds to the last release of labels.
+            fresh: Whether new flips were drawn. False adds rounds to the last release of labels.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
 
         Raises:

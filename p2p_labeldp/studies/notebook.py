@@ -139,7 +139,7 @@ def account(
         exchange: ``resample``, or ``permute``: a trusted shuffler.
         reports: Reports of each round. Default: one from each member.
         rounds: Number of rounds.
-        fresh: Whether each round flips the labels anew.
+        fresh: Whether each round draws new flips.
 
     Raises:
         ConfigurationError: A value is out of range.

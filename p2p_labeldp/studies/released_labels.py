@@ -244,7 +244,7 @@ def _clustered(X: Any, rows: int, count: int | None, minimum_size: int, *, num_c
 
 
 def _round(sizes: list[int], flips: list[float], epsilon: float, num_classes: int) -> LabelRounds:
-    """What an accountant needs to know about a round in which all members answer."""
+    """Describes a round in which all members answer, for an accountant."""
     clusters = {Members(size=size, flip_probability=flip) for size, flip in zip(sizes, flips, strict=True)}
     in_order = tuple(sorted(clusters, key=lambda members: members.size))
     return LabelRounds(clusters=in_order, num_classes=num_classes, target_epsilon=epsilon)

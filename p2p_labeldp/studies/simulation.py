@@ -231,7 +231,7 @@ def _account_of(done: experiment.Run, *, seeded: bool) -> Accountant | None:
 
 
 def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
-    """Each class as it stands in ``y``, or else in ``classes``."""
+    """Each class as ``y`` has it, otherwise as ``classes`` has it."""
     given = np.asarray(y)
     known = {_spelling(value): value for value in [*(classes or label_space.classes), *given.tolist()]}
     values = np.array([known[_spelling(name)] for name in label_space.classes])

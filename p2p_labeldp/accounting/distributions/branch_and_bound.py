@@ -48,7 +48,7 @@ MAX_CELLS = 12
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Block:
-    """What bounds all counts of a block: sum of probability x delta(cell) + ``exceeded``."""
+    """Bound on all counts of a block: sum of probability x delta(cell) + ``exceeded``."""
 
     cells: tuple[tuple[float, Mixture], ...]
     exceeded: float
@@ -63,13 +63,13 @@ class Cluster:
     flip_probability: float
 
     def block(self, low: int, high: int, tail: float) -> tuple[Mixture, float]:
-        """What bounds all counts of a block, and the probability to add; exact, and 0, for a block of one."""
+        """Returns a mixture that bounds all counts of a block, and the probability to add (0 for one count)."""
         width = high - low
         revealed = _exceeded(width, 1 - 2 * self.flip_probability, tail)
         return self._mixture(low, high, revealed, tail), (2 * tail if width else 0.0)
 
     def cells(self, low: int, high: int, tail: float) -> Block:
-        """The same bound, nearer to the expectation over rho."""
+        """As ``block``, with a bound nearer to the expectation over rho."""
         width = high - low
         truthful = 1 - 2 * self.flip_probability
         parts = _cells(width, truthful, _exceeded(width, truthful, tail))
@@ -147,7 +147,7 @@ def worst_count(
         budget: Of cost.
     """
     covered, spent = evaluate(0, pool - 1, False, 0.0)
-    if covered <= tolerance(0.0):  # one law for all: nothing is told, or delta is beyond total variation
+    if covered <= tolerance(0.0):  # one distribution for all: reports are noise, or delta exceeds total variation
         return Worst(value=covered, first=0, last=pool - 1)
     found: dict[int, float] = {}
 

@@ -1,9 +1,9 @@
 """The laws of m, the number of ones among the flipped labels of a pool, for all label counts at once.
 
-Of the p members able to answer one is the victim; k = 0 .. p - 1 of the others have true label one, and
-M ~ Bin(k, 1 - f) + Bin(p - 1 - k, f) of the others' flipped labels are ones. Counts k are taken in chunks: the others
-common to a chunk (k0 certain ones, p - k1 certain zeros) give one law, found once, and each count of the chunk is that
-law convolved with the few others whose labels differ within it. All terms are positive.
+One of the p members that can answer is the victim. Among the others, k = 0 .. p - 1 have true label one. Their flipped
+labels have M ~ Bin(k, 1 - f) + Bin(p - 1 - k, f) ones. Counts k are taken in chunks: the others common to a chunk (k0
+certain ones, p - k1 certain zeros) give one law, found once, and each count of the chunk is that law convolved with the
+few others whose labels differ within it. All terms are positive.
 
 With ``tail`` > 0 each law is cut to a window; ``omitted`` bounds the mass cut from any of them.
 """

@@ -1,9 +1,9 @@
 """Two laws over the same outcomes: their hockey-stick divergence, and its exact inverse.
 
-Zhu, Dong, Wang, "Optimal accounting of differential privacy via characteristic function" (2022), for dominating pairs;
-the inverse is elementary: delta(eps) = max over events E of P(E) - e^eps Q(E), attained where the ratio P/Q is above
-e^eps, so e^eps(delta) = max over such E of (P(E) - delta)/Q(E), and they are the prefixes of the outcomes sorted by
-ratio.
+For dominating pairs, see Zhu, Dong, Wang, "Optimal accounting of differential privacy via characteristic function"
+(2022). The inverse is elementary. The divergence delta(eps) = max over events E of P(E) - e^eps Q(E) is attained where
+P/Q is above e^eps. So e^eps(delta) = max over such E of (P(E) - delta)/Q(E). These events are the prefixes of the
+outcomes sorted by ratio.
 """
 
 from __future__ import annotations

@@ -121,7 +121,7 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
 def _kept(
     weights: Floats, means: Floats, counts: tuple[int, int], ends: tuple[Floats, Floats], tail: float
 ) -> npt.NDArray[np.int64]:
-    """Which M matter to a block of counts: all but those that give it less than ``tail`` together.
+    """Returns the M that matter to a block of counts. The others together give it less than ``tail``.
 
     A binomial law has one mode; where that is outside the block, its largest value within is at one of the ends.
     """

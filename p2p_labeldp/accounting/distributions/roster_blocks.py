@@ -7,7 +7,7 @@ A label count is described by j: j of the other members differ from the rest, wh
 j <= (p-1)/2, if the rest may be all zeros or all ones. A *block* is all pools first..last with all counts j1..j2. One
 distribution bounds the whole block, because of three facts:
 
-1. Suppose the learner is told the flipped labels of some members, and which reports are theirs. This never makes the
+1. Suppose the learner sees the flipped labels of some members, and which reports are theirs. This never makes the
    hockey-stick divergence smaller. So tell it j - j1 of the members that differ, and others, until ``low`` members
    with j1 differing ones are left. low = first - (j2 - j1) is possible in every case of the block. N ~ Bin(s, low/s)
    of the s requests reach these members.

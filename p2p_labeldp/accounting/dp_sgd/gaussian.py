@@ -30,7 +30,7 @@ def delta(mu: float | Reals, epsilon: float) -> Reals:
     means, eps = np.asarray(mu, dtype=np.float64), check_epsilon(epsilon)
     s, t = means / 2 - eps / means, means / 2 + eps / means
     ratio = special.erfcx(t / math.sqrt(2)) / special.erfcx(-s / math.sqrt(2))
-    return np.asarray(special.ndtr(s) * np.maximum(0.0, 1.0 - ratio))  # below 1 but for rounding
+    return np.asarray(special.ndtr(s) * np.maximum(0.0, 1.0 - ratio))  # only rounding can make it 1
 
 
 def epsilon(mu: float, delta_: float) -> float:

@@ -4,8 +4,8 @@ w <- Proj(w - eta (g + Z)), Z ~ N(0, sigma^2 I), for a convex, beta-smooth loss 
 without its noise brings no two points further apart. An example used j steps from the end (j = 1: the last one) is then
 hidden by the noise of j steps, as if it had been told once under mu_j = Delta/(sigma sqrt j), Delta the distance of
 neighbours' gradients (Feldman, Mironov, Talwar, Thakurta, arXiv 1808.06651, theorem 22; for Gaussian noise the
-trade-off, not only its Renyi divergences). What Delta is, ``learning.projected_sgd`` says: between examples twice the
-Lipschitz constant, between labels less; over batches of b it is divided by b.
+trade-off, not only its Renyi divergences). ``learning.projected_sgd`` defines Delta: twice the Lipschitz constant
+between examples, and less between labels. For batches of b it is divided by b.
 
 The last example has no amplification at all. So a statement about a data set needs one of
 

@@ -73,7 +73,7 @@ def _composed(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLos
 
 
 def kinds(releases: Sequence[AnyRelease]) -> list[AnyRelease]:
-    """For each release its kind: one release that stands for all that differ from it in their clusters only."""
+    """Returns the kind of each release: one release that bounds all that differ only in their clusters."""
     found: list[AnyRelease] = []
     places = []
     for release in releases:

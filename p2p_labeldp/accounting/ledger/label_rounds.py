@@ -89,7 +89,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return msgspec.structs.replace(self, clusters=tuple(dict.fromkeys(self.clusters + other.clusters)))
 
     def epsilon(self, view: str, delta: float) -> float:
-        """That of ``views``, in the worst cluster."""
+        """Epsilon of ``views`` in the worst cluster."""
         if not self.is_exact(view) and self._keeps_target(view, delta):
             assert self.target_epsilon is not None
             return self.target_epsilon
@@ -107,7 +107,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
     def is_exact(self, view: str) -> bool:
         """Whether two classes are released, all members answer, and no cluster is too large for the exact account.
 
-        Of a coalition only the local value is exact.
+        For a coalition, only the local value is exact.
         """
         colluders = colluders_of(view)
         if colluders is None:

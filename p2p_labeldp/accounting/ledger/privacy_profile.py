@@ -40,7 +40,7 @@ _GROWTH = 1.005
 _PRECISION = 1e-4
 """Relative, of the label count that is searched for."""
 MOST_VARIANCE = 2e4
-"""Of the reported ones of a cluster whose whole profile is evaluated."""
+"""Largest variance of the reported ones at which the whole profile of a cluster is evaluated."""
 _NEGLIGIBLE = 1e-16
 """Delta beyond which the points of a profile are left out."""
 

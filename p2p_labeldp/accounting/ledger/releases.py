@@ -69,7 +69,7 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
         raise NotImplementedError
 
     def joined(self, other: Release) -> Self | None:
-        """One release that stands for both, each being no worse than it; None if there is no such release."""
+        """One release that bounds both, or None if it does not exist."""
         return None
 
     def describe(self) -> str:
@@ -117,7 +117,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return min(total, found) if found < LARGEST_COMPOSED else total
 
     def delta(self, view: str, epsilon: float) -> float:
-        """That of as many randomized responses."""
+        """Delta of as many randomized responses."""
         if epsilon >= self.times * self._level(view):
             return 0.0
         return self._responses(view).delta(min(epsilon, LARGEST_COMPOSED))
@@ -134,7 +134,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return Pair(left=left, right=left * np.exp(-np.maximum(losses, 0.0)), omitted=2 * TAIL)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """That of as many randomized responses."""
+        """Losses of as many randomized responses."""
         if self.times * self._level(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
             return privacy_profile.losses(privacy_profile.of_pair(self._responses(view)))
         return privacy_profile.losses(privacy_profile.pure(self._level(view))).self_compose(self.times)
@@ -175,7 +175,7 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
         return min(1.0, float(self.losses(view).get_delta_for_epsilon(epsilon)) + 2e-16 * self.steps)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """That of a clipped gradient which may turn round when its label changes."""
+        """Losses of a clipped gradient that can reverse when its label changes."""
         return _noisy_steps(self)
 
     def is_exact(self, view: str) -> bool:
@@ -200,7 +200,7 @@ class UpdateRounds(Release, frozen=True, kw_only=True, tag="updates"):
     """Rounds of private model updates. The learner sees each report; ``models`` sees the models only."""
 
     models: NoisySteps
-    """What the models reveal; its noise is over the largest norm of a report."""
+    """Release of the models. Its noise is relative to the largest norm of a report."""
     report_epsilon: float
     """Local epsilon of one report."""
     reports: int
@@ -211,15 +211,15 @@ class UpdateRounds(Release, frozen=True, kw_only=True, tag="updates"):
         check_count(self.reports, "reports")
 
     def epsilon(self, view: str, delta: float) -> float:
-        """That of what the adversary sees."""
+        """Epsilon of the part that the adversary sees."""
         return self._seen(view).epsilon(view, delta)
 
     def delta(self, view: str, epsilon: float) -> float:
-        """That of what the adversary sees."""
+        """Delta of the part that the adversary sees."""
         return self._seen(view).delta(view, epsilon)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """That of what the adversary sees."""
+        """Losses of the part that the adversary sees."""
         return self._seen(view).losses(view)
 
     def is_exact(self, view: str) -> bool:

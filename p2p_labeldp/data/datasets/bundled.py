@@ -30,7 +30,7 @@ def _digits(random: np.random.RandomState, wanted: int) -> Rows:
 
 
 def _ten_digits(random: np.random.RandomState, wanted: int) -> Rows:
-    """The same digits with all ten classes."""
+    """Handwritten digits with all ten classes."""
     from sklearn.datasets import load_digits
 
     features, digits = load_digits(return_X_y=True)

@@ -60,14 +60,14 @@ class Comparison(Tabular):
     """All of them.
 
     Args:
-        rows: Those with a guarantee, Algorithm 2 first; then those without.
+        rows: Mechanisms with a guarantee, Algorithm 2 first; then the others.
         epsilon: What was asked of each.
         trained_on: Rows that a trial trains on.
         held_out: Rows that measure it.
         classes: Names of the labels.
         cluster_sizes: The least and the largest cluster of all trials.
         trials: How many.
-        seed: Of the first of them; None took coins from the operating system.
+        seed: Seed of the first trial; None for randomness of the operating system.
         model: What is trained on released labels.
     """
 

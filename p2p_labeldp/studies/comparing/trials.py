@@ -1,4 +1,4 @@
-"""Plays every mechanism on the same trials: in each other rows are held out, and other coins are tossed."""
+"""Runs every mechanism on the same trials. Each trial has its own held-out rows and random choices."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from p2p_labeldp.studies.comparing.row import Compared, Comparison
 
 TRIALS, MOST_TRIALS = 10, 1000
 _TRAINER = 1
-"""Ordinal in the curator's stream: DP-SGD shares no coin with a mechanism."""
+"""Ordinal in the curator's stream: DP-SGD shares no random value with a mechanism."""
 
 
 @dataclass(slots=True)
@@ -66,12 +66,12 @@ def compare(
 
     Args:
         config: Data, clusters, target epsilon and model.
-        seed: Of the first trial, the next ones being that of the next; None takes coins from the operating system,
-            while which rows are held out is public.
+        seed: Seed of the first trial; each further trial takes the next number. None uses randomness of the operating
+            system. The choice of held-out rows is always public.
         trials: How many, 2 to 1000.
         data_directory: As in ``experiment.prepare``.
         table: A user's table, in place of the configuration's data.
-        on_trial: Is told the number of each trial, from 1, when it is known to be possible.
+        on_trial: Called with the number of each trial, from 1, once the trial is known to be possible.
 
     Raises:
         ConfigurationError: Something is impossible for one of the mechanisms.

@@ -1,8 +1,8 @@
 """One cluster size: the accountant's numbers, an audit of what runs, and the accuracy of a study.
 
-Upper bounds come from ``accounting``, the lower bound from ``auditing``, which knows nothing of it. What is audited is
-the population engine, real peers (as processes or on the virtual network), or a mechanism of the user's own. The rounds
-of different sizes toss different coins: each size has round numbers, or seeds, of its own.
+Upper bounds come from ``accounting``, the lower bound from ``auditing``, which knows nothing of it. The audit runs the
+population engine, real peers (as processes or on the virtual network), or a user's mechanism. Each size has its own
+round numbers or seeds, so sizes share no random choices.
 """
 
 from __future__ import annotations
@@ -61,9 +61,9 @@ class Question:
         seed: Of the study.
         confidence: Of each lower bound.
         accuracy: Whether studies are run for the accuracy.
-        engine: Who plays the rounds that are audited.
+        engine: Engine that runs the audited rounds.
         peers: In one round of real peers, at most.
-        mechanism: Of the user's own, in place of an engine, as ``own_mechanism`` names it.
+        mechanism: A user's mechanism in place of an engine, as ``own_mechanism`` names it.
         table: A user's table, in place of the configuration's data.
 
     Raises:
@@ -151,7 +151,8 @@ class Question:
 def planned_flip(config: Config, size: int) -> float:
     """The flip that is given, or the least at which s answers from s members hold the target at 1/s^2.
 
-    ``tolerated_loss`` plays no part: the population engine loses nobody. A run plans for it and flips a little more.
+    ``tolerated_loss`` is ignored, because all peers of the population engine answer. A run plans for it and flips a
+    little more.
     """
     given = config.mechanism.flip_probability
     if given is not None:
@@ -166,7 +167,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
     Args:
         question: What is measured.
         size: s.
-        playing: Is told of each round of real peers as it begins: its number, and how many there are.
+        playing: Called when a round of real peers begins, with its number and the number of rounds.
 
     Raises:
         ConfigurationError: A size out of range, or an impossible configuration.
@@ -276,7 +277,7 @@ def _accuracy(question: Question, size: int, flip: float) -> tuple[float | None,
 
 
 def _release(question: Question, size: int, flip: float, seed: int) -> experiment.Release | None:
-    """What a mechanism of the user's own makes of one cluster's labels."""
+    """Applies a user's mechanism to the labels of one cluster."""
     reference = question.mechanism
     if reference is None:
         return None

@@ -78,7 +78,7 @@ def fingerprint(reference: str) -> str:
 
 @contextmanager
 def blaming(reference: str) -> Iterator[None]:
-    """What the user's code raises is said in one line, with the place.
+    """Turns an exception of the user's code into one line with its location.
 
     Raises:
         ConfigurationError: In place of it.

@@ -1,7 +1,7 @@
 """Peers that talk to each other as something to audit: real processes, or the same machines on the virtual network.
 
-A round holds many clusters of one size, all features public and made up, labels as the audit wants them. What comes
-back are the facts of the rounds, and nothing that a learner with an observer of the asks could not see.
+A round holds many clusters of one size, all features public and made up, labels as the audit wants them. The result is
+the events of the rounds. It has only what the learner and an observer of the label requests can see.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from p2p_labeldp.protocol.peer.policy import LEAST_SIZE, Policy
 
 ENGINES = ("processes", "virtual")
 PEERS = 256
-"""Of a round: minutes on two cores if each is a process."""
+"""Limit of a round: it takes minutes on two cores if each peer is a process."""
 MAX_PEERS = 10_000
 DEGREE = 6  # first contacts of a peer; the default of runs
 TOLERATED_LOSS = 0.05  # likewise
@@ -49,9 +49,9 @@ class NetworkSource:
         engine: One of ``ENGINES``.
         cluster_size: s, 2 to the most that peers keep a directory of.
         flip_probability: f.
-        seed: Of the study; every round's own is derived from it, the cluster size and the number of the round.
+        seed: Seed of the run. Each round's seed derives from it, the cluster size and the round's number.
         peers: In one round, at most; one cluster is the least.
-        playing: Is told the number of each round as it begins, and how many there are.
+        playing: Called when a round begins, with its number and the number of rounds.
 
     Raises:
         ConfigurationError: An engine that does not exist, or a number out of range.
@@ -85,7 +85,7 @@ class NetworkSource:
         return math.ceil(trials / self.clusters) * self.clusters
 
     def draw_rounds(self, *, labels: Array) -> Rounds:
-        """What is seen of one new cluster for each row of ``labels``, shape (rows, s); rows fill whole rounds.
+        """Observes one new cluster for each row of ``labels``, shape (rows, s); rows fill whole rounds.
 
         Reports that got lost on the way, as some may on a busy machine, are unseen.
 

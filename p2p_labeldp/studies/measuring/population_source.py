@@ -1,6 +1,6 @@
 """The population engine as something to audit: the code that plays studies, behind what ``auditing`` asks for.
 
-``auditing`` knows no engine and ``population`` no audit; whoever measures joins them here.
+``auditing`` and ``population`` do not import each other. This module joins them.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_ROUNDS = 10**8
-"""Of one draw: its counts, 8 bytes each, stay below a gigabyte."""
+"""Limit of one draw: its counts, 8 bytes each, stay below a gigabyte."""
 
 Array = npt.NDArray[np.integer[Any]]
 
@@ -28,7 +28,8 @@ def unwatched(rounds: int) -> None:
 
 @dataclass(slots=True, kw_only=True)
 class PopulationSource:
-    """One cluster, played as often as an audit likes. Every draw is a round number of its own, so none share coins.
+    """One cluster, played as often as an audit likes. Every draw has its own round number, so draws share no random
+    choices.
 
     Within a draw, play c of the cluster has the peers c s .. c s + s - 1: independent plays, as of so many clusters.
 
@@ -38,7 +39,7 @@ class PopulationSource:
         seed: Of the study.
         exchange: ``resample``, or ``permute``, which an audit of the resampling must catch.
         first_round: Round number of the first draw, to keep apart sources that share a seed.
-        drawn: Is told of the plays as they are drawn, how many more each time.
+        drawn: Called with the number of further rounds as they are drawn.
     """
 
     cluster_size: int

@@ -32,7 +32,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     mate_epsilon: float
     """Against the learner with one mate that keeps logs, at ``mate_delta``."""
     mate_delta: float
-    """Probability that the mate asks the victim and is told the truth, plus ``delta``."""
+    """Probability that the colluding member gets the victim's true label, plus ``delta``."""
     epsilon_lower: float
     """Measured: what the best test on the learner's view proves at ``delta``."""
     confidence: float
@@ -58,7 +58,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Mean share of held-out rows labelled rightly, by models trained on reports of rounds in which every cluster had s
     members or more and the flip was f; null if the data has fewer than s rows."""
     accuracy_non_private: float | None
-    """The same, trained on the true labels."""
+    """Accuracy of a model trained on the true labels."""
     accuracy_cluster_size: float | None
     """Median size of the clusters of those rounds; merging makes it larger than s."""
     config_hash: str

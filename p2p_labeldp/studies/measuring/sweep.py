@@ -46,7 +46,7 @@ def sweep(
 ) -> list[Row]:
     """The row of each size, in increasing order; those that are kept are not measured again.
 
-    The rows do not depend on ``jobs``: a size's coins are its own.
+    The rows do not depend on ``jobs``, because each size has its own randomness.
 
     Args:
         question: What is measured.
@@ -54,8 +54,8 @@ def sweep(
         kept: Where rows are looked up and kept.
         jobs: Processes of this machine; with 1 everything runs in this one.
         dask: Address of a scheduler whose workers measure instead; its workers need this package.
-        on_row: Is told each row, as soon as it is measured and kept.
-        playing: Is told of each round of real peers that this process plays; see ``measure``.
+        on_row: Called with each row as soon as it is measured and saved.
+        playing: Called for each round of real peers that this process runs; see ``measure``.
 
     Raises:
         ConfigurationError: A size or number of jobs out of range, or Dask asked for and not installed.
