@@ -1,9 +1,9 @@
 """Public clustering of features: which cluster a peer belongs to.
 
 Fitted once on features alone (labels are no argument), then carried in the signed manifest as plain numbers, from
-which each peer finds the cluster of its single row. A peer and the learner must never disagree by a rounding, so
-``Clustering.assign`` decides by distances that are added up feature after feature in elementwise arithmetic, which
-IEEE 754 makes the same for one row and for many. Matrix products only exclude centroids that are certainly not nearest.
+which each peer finds the cluster of its single row. A peer and the learner must never disagree because of rounding. So
+``Clustering.assign`` adds up distances feature after feature, in elementwise arithmetic. IEEE 754 makes the result the
+same for one row and for many. Matrix products only exclude centroids that are certainly not nearest.
 """
 
 from __future__ import annotations
@@ -30,6 +30,8 @@ _SAMPLE = 50
 """Rows of this sample for each centroid."""
 _MANY_CENTROIDS = 300
 """Centroids above which k-means first finds groups, and then the centroids of each group."""
+_MARKED = 0.2
+"""Share of rows with a 1 in some feature of 0 and 1. Below it, these count as measurements, such as dark pixels."""
 _GROUP_STEPS = 10  # iterations for the groups, which only have to be near enough for the centroids within them
 
 Floats = npt.NDArray[np.float64]
@@ -42,7 +44,7 @@ class Clustering:
 
     Args:
         mean: Subtracted from each feature, shape (d,).
-        scale: Divides each feature, shape (d,), above 0; 1 for a constant feature.
+        scale: Divides each feature, shape (d,), above 0; 1 for a constant feature and for categories.
         centroids: Standardised KMeans centres, shape (k, d).
         cluster_of_centroid: The cluster that each centre belongs to after merging, shape (k,): ids 0 .. count - 1,
             each at least once.
@@ -146,17 +148,17 @@ def fit(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: int) ->
 def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: int) -> Clustered:
     """Standardises the features, runs KMeans, and merges clusters that are too small.
 
-    Merging: the smallest cluster below ``minimum_size`` (of equally small ones the lowest-numbered) joins the cluster
-    whose centroid is nearest to its own; the centroid of the union is the mean weighted by size; repeated until every
-    cluster is large enough. Smallest first, because a large cluster then grows by few strangers, while the other way
-    round two clusters that are nearly large enough would needlessly be joined. Sizes are those that ``assign``
-    gives, not KMeans' own, so they are the ones the peers will see.
+    The smallest cluster below ``minimum_size`` joins the cluster with the nearest centroid; the lowest number breaks a
+    tie. The centroid of the union is the mean weighted by size. This repeats until every cluster is large enough.
+    Smallest first, because a large cluster then grows by few strangers, while the other way round two clusters that are
+    nearly large enough would needlessly be joined. Sizes are those that ``assign`` gives, not KMeans' own, so they are
+    the ones the peers will see.
 
     Args:
         features: Public features of all peers, shape (n, d).
         count: Number of KMeans clusters.
         minimum_size: Least members of a cluster.
-        seed: Of the study; clustering is ordinal 1 of the DATA stream.
+        seed: Seed of the run; clustering is ordinal 1 of the DATA stream.
 
     Raises:
         ConfigurationError: Fewer rows than clusters or than the minimum, or features that are not finite numbers.
@@ -201,7 +203,22 @@ def _standard(rows: Floats) -> tuple[Floats, Floats]:
     # Rounding gives a constant feature a mean beside its value and a deviation just above 0; dividing would blow the
     # difference up. So does a feature whose deviation underflows.
     constant = (low == high) | (scale <= 1e-150)
-    return np.where(constant, low, mean), np.where(constant, 1.0, scale)
+    return np.where(constant, low, mean), np.where(constant | _indicators(rows, low, high), 1.0, scale)
+
+
+def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_]:
+    """Returns which features keep their scale: features of 0 and 1, which mark categories and gaps.
+
+    Divided by its standard deviation, a category of 1 % is ten units away from all other rows. K-means then spends its
+    centroids on rare categories and ignores the measurements.
+    """
+    found: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
+    marked = np.zeros(len(rows), dtype=np.bool_)
+    for feature in np.flatnonzero(found):
+        ones = rows[:, feature] == 1
+        found[feature] = np.count_nonzero(ones) == np.count_nonzero(rows[:, feature])
+        marked |= ones & found[feature]
+    return found if marked.mean() >= _MARKED else np.zeros_like(found)
 
 
 def _centroids(rows: Floats, count: int, seed: int) -> Floats:
