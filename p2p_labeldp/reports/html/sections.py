@@ -74,11 +74,11 @@ def section(run: KeptRun, key: str, bands: Sequence[Band], *, headed: bool) -> s
         ("Warnings", _warnings(run)),
         ("The run", _what(run)),
         ("Who can learn what", _views(run)),
+        ("Accuracy of the model", _accuracy(run, key)),
         ("How the round went", _course(run, key)),
         ("Clusters", _clusters(run, key)),
         ("The guarantee as curves", _guarantee(run, key)),
         ("Measured and exact epsilon", _measured(bands, key)),
-        ("Accuracy of the model", _accuracy(run, key)),
         ("Settings", _record(run)),
     ]
     parts = [f"<h2>Run {escape(run.name)}</h2>"] if headed else []
@@ -290,6 +290,8 @@ def _verdict(run: KeptRun) -> str:
 def _setting(section: str, name: str, value: object) -> str:
     if value is None:
         return "not set"
+    if (section, name) == ("data", "read") and value:
+        return "not shown, because a correction can name the label of one person"
     return PurePath(str(value)).name if (section, name) == ("data", "csv") else str(value)
 
 
