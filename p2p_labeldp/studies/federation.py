@@ -8,11 +8,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp import config as configs
+from p2p_labeldp.accounting.ledger.releases import MaskedSums
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
 from p2p_labeldp.updates import experiment
+from p2p_labeldp.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.updates.result import FederatedResult
 
 if TYPE_CHECKING:
@@ -74,7 +76,17 @@ def federate(
     prepared = experiment.prepare(configs.load(data, overrides), engine=engine, seed=seed)
     done = experiment.conclude(prepared, experiment.play(prepared))
     spent = Accountant()
-    if done.central.noise_multiplier > 0 and done.local is not None and done.local.participations:
+    if (masked := prepared.masked) is not None:
+        sums = MaskedSums.of(
+            masked.group,
+            share_variance=masked.share_variance,
+            norm=GRID,
+            numbers=masked.dimension,
+            sampling=prepared.planned.sampling_rate,
+            rounds=done.rounds,
+        )
+        spent.record(sums, seeded=True)
+    elif done.central.noise_multiplier > 0 and done.local is not None and done.local.participations:
         spent.updates(
             noise_multiplier=done.central.noise_multiplier,
             sampling_probability=prepared.planned.sampling_rate,

@@ -13,12 +13,14 @@ import numpy.typing as npt
 
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
-from p2p_labeldp.accounting.ledger.releases import PureRelease
+from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.labels import LabelSpace
+from p2p_labeldp.mechanisms.masked_feature_sums import squared_sensitivity
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results import feature_sums
 from p2p_labeldp.results.result import Noisy, Result, ViewResult
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import in_python, own_errors
@@ -153,8 +155,8 @@ def simulate(
         data: A configuration, by its name or path. Other arguments replace its values.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         epsilon: Target against the learner alone, at 1/s^2.
-        mechanism: ``resampling``, or ``masked_counts``, ``uniform_rr`` or ``cluster_rr`` on the population engine.
-            Default: as ``data`` says, otherwise ``resampling``.
+        mechanism: ``resampling`` or ``masked_counts``; on the population engine also ``masked_feature_sums``,
+            ``uniform_rr`` or ``cluster_rr``. Default: as ``data`` says, otherwise ``resampling``.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Share of a cluster's answers that may be lost.
@@ -202,7 +204,16 @@ def simulate(
 
 def _account_of(done: experiment.Run, *, seeded: bool) -> Accountant | None:
     spent, mechanism = Accountant(), done.config.mechanism
-    if done.basis.rosters:
+    if mechanism.kind == feature_sums.KIND:
+        planned = feature_sums.configured(mechanism, num_classes=done.basis.num_classes, peers=done.result.peers)
+        sums = MaskedSums.of(
+            planned.group,
+            share_variance=planned.share_variance,
+            norm=math.sqrt(squared_sensitivity(planned.num_classes)) / 2,
+            numbers=planned.numbers(done.noisy.features.shape[1]),
+        )
+        spent.record(sums, seeded=seeded)
+    elif done.basis.rosters and not done.result.groups:
         permuted = done.config.exchange.kind == PERMUTE
         clusters = {
             Members(

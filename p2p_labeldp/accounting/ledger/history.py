@@ -13,10 +13,10 @@ import msgspec
 
 from p2p_labeldp.accounting.ledger import composing
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds
-from p2p_labeldp.accounting.ledger.releases import NoisySteps, PureRelease, Release, UpdateRounds
+from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, Release, UpdateRounds
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 
-AnyRelease: TypeAlias = LabelRounds | NoisySteps | PureRelease | UpdateRounds
+AnyRelease: TypeAlias = LabelRounds | MaskedSums | NoisySteps | PureRelease | UpdateRounds
 Subset: TypeAlias = tuple[int, ...]
 """Places of releases in a history."""
 

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Self
 import msgspec
 import numpy as np
 
+from p2p_labeldp.accounting import gaussian_shares
 from p2p_labeldp.accounting.distributions.binomial import pmf, window
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
@@ -24,6 +25,7 @@ from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, Subsa
 from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.masked_counts import Group
 
 if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
@@ -79,6 +81,8 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
 
 UNIFORM_RR = "uniform_rr"
 """Name of randomized response in configurations."""
+NO_NOISE = 1e-6
+"""Noise multiplier that stands for shares too small to count; it gives an epsilon of 10^12."""
 LARGEST_COMPOSED = 600.0
 """Epsilon above which probabilities lose their digits, so that pure releases are only added up."""
 LEAST_NOISE = 0.1
@@ -196,19 +200,8 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
         )
 
 
-class UpdateRounds(Release, frozen=True, kw_only=True, tag="updates"):
-    """Rounds of private model updates. The learner sees each report; ``models`` sees the models only."""
-
-    models: NoisySteps
-    """Release of the models. Its noise is relative to the largest norm of a report."""
-    report_epsilon: float
-    """Local epsilon of one report."""
-    reports: int
-    """Largest number of reports of a peer."""
-
-    def __post_init__(self) -> None:
-        check_target(self.report_epsilon, "report_epsilon")
-        check_count(self.reports, "reports")
+class SeenInPart(Release, frozen=True, kw_only=True):
+    """A release of which each adversary sees another part. Subclasses define ``_seen``."""
 
     def epsilon(self, view: str, delta: float) -> float:
         """Epsilon of the part that the adversary sees."""
@@ -223,8 +216,65 @@ class UpdateRounds(Release, frozen=True, kw_only=True, tag="updates"):
         return self._seen(view).losses(view)
 
     def is_exact(self, view: str) -> bool:
-        """False: a report may reveal less than its local epsilon allows."""
+        """False: a part may reveal less than its bound allows."""
         return False
+
+    def _seen(self, view: str) -> Release:
+        raise NotImplementedError  # abstract; a Struct cannot derive from ABC
+
+
+class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
+    """Masked sums of features or updates, with Gaussian noise that the members add in shares."""
+
+    sums: NoisySteps
+    """What the learner sees with up to ``colluders`` members."""
+    own: NoisySteps
+    """What it can see with more: one member's values with its own noise."""
+    colluders: int
+    """Number of malicious members that the noise allows for."""
+
+    @classmethod
+    def of(
+        cls, group: Group, *, share_variance: int, norm: float, numbers: int, sampling: float = 1.0, rounds: int = 1
+    ) -> Self:
+        """Returns the release of ``rounds`` sums of ``numbers`` integers, which a label moves by at most 2 ``norm``.
+
+        The noise counts as smaller by the share 10^4 tau. From epsilon = .001 on, this covers the tau of integers.
+        """
+
+        def steps(honest: int) -> NoisySteps:
+            noise = gaussian_shares.deviation(honest=honest, share_variance=share_variance) / norm
+            noise /= 1 + 1e4 * rounds * numbers * gaussian_shares.SLACK
+            return NoisySteps(
+                noise_multiplier=max(noise, NO_NOISE),
+                sampling_probability=sampling if noise >= LEAST_NOISE else 1.0,
+                steps=rounds,
+            )
+
+        return cls(sums=steps(group.honest), own=steps(1), colluders=group.colluders)
+
+    def describe(self) -> str:
+        """Rounds and colluders."""
+        return f"masked sums, {self.sums.steps} rounds, for up to {self.colluders} malicious members"
+
+    def _seen(self, view: str) -> Release:
+        colluders = colluders_of(view)
+        return self.own if colluders is None or colluders > self.colluders else self.sums
+
+
+class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
+    """Rounds of private model updates. The learner sees each report; ``models`` sees the models only."""
+
+    models: NoisySteps
+    """Release of the models. Its noise is relative to the largest norm of a report."""
+    report_epsilon: float
+    """Local epsilon of one report."""
+    reports: int
+    """Largest number of reports of a peer."""
+
+    def __post_init__(self) -> None:
+        check_target(self.report_epsilon, "report_epsilon")
+        check_count(self.reports, "reports")
 
     def describe(self) -> str:
         """Rounds and reports."""
