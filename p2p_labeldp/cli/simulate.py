@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, TypedDict
 
 import typer
 
@@ -33,6 +33,13 @@ MAX_SCENARIOS = 10**6
 BROKEN = 1
 
 
+class Kind(TypedDict):
+    """Kind of the simulated rounds."""
+
+    mechanism: str
+    early_endings: bool
+
+
 def command(
     seed: Annotated[int, typer.Option(metavar="N", help="Seed of the first scenario, 0 to 2^64 - 1.")] = 0,
     faults: Annotated[str, typer.Option(metavar="PRESET", help="Kind of faults.")] = "any",
@@ -46,6 +53,9 @@ def command(
     mechanism: Annotated[
         str, typer.Option(metavar="resampling|masked_counts", help="What the peers run.")
     ] = "resampling",
+    early_endings: Annotated[
+        bool, typer.Option("--early-endings", help="End each phase when all peers are done.")
+    ] = False,
 ) -> int:
     """See ``HELP``."""
     if not 1 <= scenarios <= MAX_SCENARIOS:
@@ -59,17 +69,18 @@ def command(
         raise ConfigurationError(f"{faults!r} given; one of {', '.join(presets.NAMES)} is possible", field="--faults")
     if scenarios > 1 and only is not None:
         raise ConfigurationError("given with --scenarios; it chooses faults of a single scenario", field="--only")
+    kind = Kind(mechanism=mechanism, early_endings=early_endings)
     if scenarios == 1:
-        return _one(seed, faults, mechanism, only, as_json)
-    return _many(seed, faults, mechanism, scenarios, as_json)
+        return _one(seed, faults, kind, only, as_json)
+    return _many(seed, faults, kind, scenarios, as_json)
 
 
-def _one(seed: int, faults: str, mechanism: str, only: str | None, as_json: bool) -> int:
+def _one(seed: int, faults: str, kind: Kind, only: str | None, as_json: bool) -> int:
     import msgspec
 
     from p2p_labeldp.engines.fault_simulation import search
 
-    drawn = search.draw(seed, faults, mechanism)
+    drawn = search.draw(seed, faults, **kind)
     if only is not None:
         drawn = search.only(drawn, _places(only))
     verdict = search.play(drawn)
@@ -105,22 +116,23 @@ def _told(verdict: Verdict, failure: Failure | None) -> list[str]:
     return [*lines, f"sufficient  faults {', '.join(map(str, failure.kept)) or 'none'} of these"]
 
 
-def _many(seed: int, faults: str, mechanism: str, scenarios: int, as_json: bool) -> int:
+def _many(seed: int, faults: str, kind: Kind, scenarios: int, as_json: bool) -> int:
     import msgspec
 
     from p2p_labeldp.engines.fault_simulation import search
 
-    found = search.search(seed, faults, scenarios, mechanism=mechanism)
+    found = search.search(seed, faults, scenarios, **kind)
     if as_json:
         typer.echo(msgspec.json.encode({**msgspec.to_builtins(found), "failed": found.failed}).decode())
     else:
-        for line in _summary(found, mechanism):
+        for line in _summary(found, **kind):
             typer.echo(line)
     return BROKEN if found.failed else 0
 
 
-def _summary(found: Summary, mechanism: str) -> list[str]:
+def _summary(found: Summary, *, mechanism: str, early_endings: bool) -> list[str]:
     options = f"--faults {found.preset}" + ("" if mechanism == "resampling" else f" --mechanism {mechanism}")
+    options += " --early-endings" * early_endings
     selected = f"members     {found.mates_drawn:,} selected; test of uniform selection: p = {found.mate_p_value:.3g}"
     lines = [
         f"scenarios   {found.scenarios:,} from seed {found.first_seed}, faults {found.preset}",

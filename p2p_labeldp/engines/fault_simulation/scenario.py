@@ -86,14 +86,13 @@ def _generator(seed: int, ordinal: int) -> random.Random:
     return random.Random(randomness.word(seed, Stream.FAULTS, ordinal, 0))  # noqa: S311  scenarios can be repeated
 
 
-def draw(seed: int, preset: str) -> Scenario:
-    """Draws the scenario of a seed. With an odd seed, phases can end early.
+def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
+    """Draws the scenario of a seed. With ``early_endings``, phases can end before their deadlines.
 
     Raises:
         ConfigurationError: The preset or the seed does not exist.
     """
     rng = _generator(randomness.check_seed(seed), WORLD)
-    early = seed % 2 == 1
     peers, clusters = rng.randint(*PEERS), rng.choice((1, 2))
     sizes = [peers] if clusters == 1 or peers < 2 * MINIMUM_SIZE else [peers // 2, peers - peers // 2]
     centroids = np.array([[20.0 * i, 0.0] for i in range(len(sizes))])
@@ -111,7 +110,7 @@ def draw(seed: int, preset: str) -> Scenario:
         deadlines=DEADLINES,
         gossip_period=1.0,
         study=True,
-        quorum=peers if early else 0,
+        quorum=peers if early_endings else 0,
     )
     study = Study(
         terms=terms,
@@ -120,7 +119,7 @@ def draw(seed: int, preset: str) -> Scenario:
         neighbours=topology.neighbours("random_regular", peers, degree=rng.choice((2, 3, 4)), seed=seed),
         seed=seed,
     )
-    expected = EARLY_ENDS if early else DEADLINES
+    expected = EARLY_ENDS if early_endings else DEADLINES
     return Scenario(seed=seed, study=study, faults=presets.draw(preset, rng, peers=peers, deadlines=expected))
 
 

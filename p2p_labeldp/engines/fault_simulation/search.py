@@ -46,7 +46,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
         return bool(self.failures) or self.mate_p_value < invariants.MATE_FAILURE
 
 
-def draw(seed: int, preset: str, mechanism: str) -> Scenario:
+def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool) -> Scenario:
     """Draws the scenario of a seed for ``resampling`` or ``masked_counts``.
 
     Raises:
@@ -54,7 +54,8 @@ def draw(seed: int, preset: str, mechanism: str) -> Scenario:
     """
     if mechanism not in ("resampling", "masked_counts"):
         raise ConfigurationError(f"{mechanism!r} given; resampling or masked_counts is possible", field="--mechanism")
-    return scenario.draw(seed, preset) if mechanism == "resampling" else sum_scenario.draw(seed, preset)
+    chosen = scenario.draw if mechanism == "resampling" else sum_scenario.draw
+    return chosen(seed, preset, early_endings=early_endings)
 
 
 def play(drawn: Scenario) -> ScenarioResult:
@@ -97,6 +98,7 @@ def search(
     enough: int = 10,
     watch: Callable[[ScenarioResult], None] = lambda _: None,
     mechanism: str = "resampling",
+    early_endings: bool = False,
 ) -> Summary:
     """Runs the scenarios of ``count`` consecutive seeds.
 
@@ -107,13 +109,14 @@ def search(
         enough: Number of failing scenarios after which the search stops.
         watch: Gets the result of each scenario.
         mechanism: As in ``draw``.
+        early_endings: Whether phases can end before their deadlines.
     """
     outcomes: dict[str, int] = {}
     shifts: dict[int, dict[int, int]] = {}
     failures: list[Failure] = []
     messages = reports = played = 0
     for seed in range(first_seed, first_seed + count):
-        drawn = draw(seed, preset, mechanism)
+        drawn = draw(seed, preset, mechanism=mechanism, early_endings=early_endings)
         verdict = play(drawn)
         watch(verdict)
         played += 1

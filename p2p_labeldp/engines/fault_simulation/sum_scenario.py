@@ -29,15 +29,15 @@ CRASHES_AT = {
 """Events of masked sums at which parties crash, in place of those that a scenario of resampling has drawn."""
 
 
-def draw(seed: int, preset: str) -> Scenario:
+def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     """Returns the peers and faults that this seed has for resampling, in a round of masked counts."""
-    drawn = scenario.draw(seed, preset)
+    drawn = scenario.draw(seed, preset, early_endings=early_endings)
     terms = msgspec.structs.replace(
         drawn.study.terms,
         flip_probability=None,
         target_epsilon=1.0,
         tolerated_loss=min(drawn.study.terms.tolerated_loss, 0.25),
-        masking=Masking(colluding_share=0.1, one_group=seed % 4 < 2),
+        masking=Masking(colluding_share=0.1, one_group=seed % 2 == 0),
     )
     faults = tuple(
         msgspec.structs.replace(one, about=CRASHES_AT.get(one.about, one.about)) if isinstance(one, Crash) else one

@@ -12,7 +12,7 @@ from p2p_labeldp.network.store import Store
 @pytest.mark.parametrize("seed", [3, 61])
 def test_a_memory_store_equals_the_state_file_after_each_event(seed, party, tmp_path):
     """For all events that a peer or learner persists in a round with crashes."""
-    play = scenario.ScenarioRun(scenario.draw(seed, "crashes"))
+    play = scenario.ScenarioRun(scenario.draw(seed, "crashes", early_endings=seed % 2 == 1))
     written, disk = [], play._disks[party]
 
     class Tapped(MemoryStore):

@@ -33,6 +33,10 @@ def test_hundreds_of_scenarios_violate_no_invariant(hostile):
     assert hostile.scenarios == SCENARIOS
 
 
+def test_scenarios_with_early_endings_violate_no_invariant():
+    assert searching.search(FIRST, "any", SCENARIOS // 2, early_endings=True).failures == []
+
+
 def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
     """Otherwise some invariants would not be tested."""
     ends = {text.split()[0] for text in hostile.outcomes}
@@ -41,8 +45,9 @@ def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
 
 
 @pytest.mark.parametrize("preset", presets.PRESETS)
-def test_each_preset_violates_no_invariant(preset):
-    found = searching.search(1000, preset, 20)
+@pytest.mark.parametrize("early", [False, True])
+def test_each_preset_violates_no_invariant(preset, early):
+    found = searching.search(1000, preset, 20, early_endings=early)
     assert found.failures == []
     assert preset != "none" or set(found.outcomes) == {"reported"}
 
@@ -52,7 +57,10 @@ def test_each_seeded_bug_is_found(name, monkeypatch):
     """A violated invariant finds it. An exception does not count, because the patch itself could have raised it."""
     BUGS[name](monkeypatch)
     preset, first = SHOWN_BY.get(name, ("any", 0))
-    results = (scenario.play(scenario.draw(seed, preset)).broken for seed in (first, *range(WITHIN)))
+    results = (
+        scenario.play(scenario.draw(seed, preset, early_endings=seed % 2 == 1)).broken
+        for seed in (first, *range(WITHIN))
+    )
     assert any(broken and not broken[0].startswith("raised") for broken in results)
 
 

@@ -195,10 +195,11 @@ def test_a_learner_that_forgot_its_steps_would_sign_a_second_list(monkeypatch):
     assert any("two different messages: Dealers" in line for line in crashed(*faults, loss=0.25).broken)
 
 
-def test_invariants_hold_with_random_faults():
-    found = search.search(0, "any", 60, mechanism="masked_counts")
+@pytest.mark.parametrize("early", [False, True])
+def test_invariants_hold_with_random_faults(early):
+    found = search.search(0, "any", 40, mechanism="masked_counts", early_endings=early)
     assert not found.failures
-    assert found.reports > 200
+    assert found.reports > 150
 
 
 def summed(number, epsilon=0.1, label_id="label"):
