@@ -40,7 +40,7 @@ _GROWTH = 1.005
 _PRECISION = 1e-4
 """Relative, of the label count that is searched for."""
 MOST_VARIANCE = 2e4
-"""Of the reported ones of a cluster whose whole profile is evaluated."""
+"""Largest variance of the reported ones at which the whole profile of a cluster is evaluated."""
 _NEGLIGIBLE = 1e-16
 """Delta beyond which the points of a profile are left out."""
 
@@ -176,3 +176,8 @@ def losses(profile: Floats) -> PrivacyLossDistribution:
     falling = np.minimum.accumulate(np.concatenate((mirrored[::-1], deltas)))  # rounding can make a delta rise
     masses = pld_pmf.create_pmf_pessimistic_connect_dots(INTERVAL, np.concatenate((-steps[:0:-1], steps)), falling)
     return PrivacyLossDistribution(masses)
+
+
+def no_privacy() -> PrivacyLossDistribution:
+    """The distribution of a release whose loss is always infinite."""
+    return losses(np.ones(EPSILONS.size))

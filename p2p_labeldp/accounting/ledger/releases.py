@@ -16,11 +16,16 @@ from typing import TYPE_CHECKING, Self
 import msgspec
 import numpy as np
 
+from p2p_labeldp.accounting import gaussian_shares
+from p2p_labeldp.accounting.distributions.binomial import pmf, window
+from p2p_labeldp.accounting.distributions.hockey_stick import Pair
+from p2p_labeldp.accounting.distributions.lower_tail import TAIL
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, SubsampledGaussian
 from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.masked_counts import Group
 
 if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
@@ -38,7 +43,7 @@ def colluders_of(view: str) -> int | None:
         return 0
     if view == EVERYBODY:
         return None
-    learner, _, number = view.partition("+")
+    learner, _, number = str(view).partition("+")
     if learner != LEARNER or not number.isdecimal() or len(number) > 9:
         raise ConfigurationError(
             f"{view!r} given; learner, learner+1 (or another number), learner+all or models is possible", field="view"
@@ -66,7 +71,7 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
         raise NotImplementedError
 
     def joined(self, other: Release) -> Self | None:
-        """One release that stands for both, each being no worse than it; None if there is no such release."""
+        """One release that bounds both, or None if it does not exist."""
         return None
 
     def describe(self) -> str:
@@ -76,6 +81,10 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
 
 UNIFORM_RR = "uniform_rr"
 """Name of randomized response in configurations."""
+NO_NOISE = 1e-6
+"""Noise multiplier that stands for shares too small to count; it gives an epsilon of 10^12."""
+LARGEST_COMPOSED = 600.0
+"""Epsilon above which probabilities lose their digits, so that pure releases are only added up."""
 LEAST_NOISE = 0.1
 """Noise multiplier of a Gaussian mechanism below which its losses have no place on the grid and count as infinite."""
 
@@ -104,16 +113,34 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return self.level if self.with_members is None or view == LEARNER else self.with_members
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Sum of the levels: it holds at every delta."""
-        return self.times * self._level(view)
+        """The level of one release. For several, that of as many randomized responses."""
+        total = self.times * self._level(view)
+        if self.times == 1:
+            return total
+        found = self._responses(view).epsilon(delta)
+        return min(total, found) if found < LARGEST_COMPOSED else total
 
     def delta(self, view: str, epsilon: float) -> float:
-        """That of one randomized response at the sum of the levels, the worst mechanism there is."""
-        wrong = 1 / (1 + math.exp(min(self.times * self._level(view), 700.0)))
-        return max(0.0, 1 - wrong - math.exp(min(epsilon, 700.0)) * wrong)
+        """Delta of as many randomized responses."""
+        if epsilon >= self.times * self._level(view):
+            return 0.0
+        return self._responses(view).delta(min(epsilon, LARGEST_COMPOSED))
+
+    def _responses(self, view: str) -> Pair:
+        """Distributions of the number of flips in ``times`` randomized responses, which dominate all such releases."""
+        level = self._level(view)
+        flip = 1 / (1 + math.exp(min(level, 700.0)))
+        mean = self.times * flip
+        first, last = window(self.times, mean, mean, mean * (1 - flip), TAIL)
+        left = pmf(self.times, flip, first, last)
+        losses = level * (self.times - 2 * np.arange(first, last + 1))
+        # Outcomes with a negative loss add nothing to delta.
+        return Pair(left=left, right=left * np.exp(-np.maximum(losses, 0.0)), omitted=2 * TAIL)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """That of randomized response."""
+        """Losses of as many randomized responses."""
+        if self.times * self._level(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
+            return privacy_profile.losses(privacy_profile.of_pair(self._responses(view)))
         return privacy_profile.losses(privacy_profile.pure(self._level(view))).self_compose(self.times)
 
     def is_exact(self, view: str) -> bool:
@@ -152,7 +179,7 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
         return min(1.0, float(self.losses(view).get_delta_for_epsilon(epsilon)) + 2e-16 * self.steps)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """That of a clipped gradient which may turn round when its label changes."""
+        """Losses of a clipped gradient that can reverse when its label changes."""
         return _noisy_steps(self)
 
     def is_exact(self, view: str) -> bool:
@@ -173,11 +200,73 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
         )
 
 
-class UpdateRounds(Release, frozen=True, kw_only=True, tag="updates"):
+class SeenInPart(Release, frozen=True, kw_only=True):
+    """A release of which each adversary sees another part. Subclasses define ``_seen``."""
+
+    def epsilon(self, view: str, delta: float) -> float:
+        """Epsilon of the part that the adversary sees."""
+        return self._seen(view).epsilon(view, delta)
+
+    def delta(self, view: str, epsilon: float) -> float:
+        """Delta of the part that the adversary sees."""
+        return self._seen(view).delta(view, epsilon)
+
+    def losses(self, view: str) -> PrivacyLossDistribution:
+        """Losses of the part that the adversary sees."""
+        return self._seen(view).losses(view)
+
+    def is_exact(self, view: str) -> bool:
+        """False: a part may reveal less than its bound allows."""
+        return False
+
+    def _seen(self, view: str) -> Release:
+        raise NotImplementedError  # abstract; a Struct cannot derive from ABC
+
+
+class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
+    """Masked sums of features or updates, with Gaussian noise that the members add in shares."""
+
+    sums: NoisySteps
+    """What the learner sees with up to ``colluders`` members."""
+    own: NoisySteps
+    """What it can see with more: one member's values with its own noise."""
+    colluders: int
+    """Number of malicious members that the noise allows for."""
+
+    @classmethod
+    def of(
+        cls, group: Group, *, share_variance: int, norm: float, numbers: int, sampling: float = 1.0, rounds: int = 1
+    ) -> Self:
+        """Returns the release of ``rounds`` sums of ``numbers`` integers, which a label moves by at most 2 ``norm``.
+
+        The noise counts as smaller by the share 10^4 tau. From epsilon = .001 on, this covers the tau of integers.
+        """
+
+        def steps(honest: int) -> NoisySteps:
+            noise = gaussian_shares.deviation(honest=honest, share_variance=share_variance) / norm
+            noise /= 1 + 1e4 * rounds * numbers * gaussian_shares.SLACK
+            return NoisySteps(
+                noise_multiplier=max(noise, NO_NOISE),
+                sampling_probability=sampling if noise >= LEAST_NOISE else 1.0,
+                steps=rounds,
+            )
+
+        return cls(sums=steps(group.honest), own=steps(1), colluders=group.colluders)
+
+    def describe(self) -> str:
+        """Rounds and colluders."""
+        return f"masked sums, {self.sums.steps} rounds, for up to {self.colluders} malicious members"
+
+    def _seen(self, view: str) -> Release:
+        colluders = colluders_of(view)
+        return self.own if colluders is None or colluders > self.colluders else self.sums
+
+
+class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
     """Rounds of private model updates. The learner sees each report; ``models`` sees the models only."""
 
     models: NoisySteps
-    """What the models reveal; its noise is over the largest norm of a report."""
+    """Release of the models. Its noise is relative to the largest norm of a report."""
     report_epsilon: float
     """Local epsilon of one report."""
     reports: int
@@ -186,22 +275,6 @@ class UpdateRounds(Release, frozen=True, kw_only=True, tag="updates"):
     def __post_init__(self) -> None:
         check_target(self.report_epsilon, "report_epsilon")
         check_count(self.reports, "reports")
-
-    def epsilon(self, view: str, delta: float) -> float:
-        """That of what the adversary sees."""
-        return self._seen(view).epsilon(view, delta)
-
-    def delta(self, view: str, epsilon: float) -> float:
-        """That of what the adversary sees."""
-        return self._seen(view).delta(view, epsilon)
-
-    def losses(self, view: str) -> PrivacyLossDistribution:
-        """That of what the adversary sees."""
-        return self._seen(view).losses(view)
-
-    def is_exact(self, view: str) -> bool:
-        """False: a report may reveal less than its local epsilon allows."""
-        return False
 
     def describe(self) -> str:
         """Rounds and reports."""
@@ -221,7 +294,7 @@ def _noisy_steps(steps: NoisySteps) -> PrivacyLossDistribution:
     once = steps.sampling_probability == 1  # then all steps are one Gaussian mechanism
     noise = steps.noise_multiplier / math.sqrt(steps.steps if once else 1)
     if noise < LEAST_NOISE:
-        return privacy_profile.losses(np.ones(privacy_profile.EPSILONS.size))
+        return privacy_profile.no_privacy()
     step = pld.from_gaussian_mechanism(
         noise,
         sampling_prob=steps.sampling_probability,
