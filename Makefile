@@ -52,7 +52,7 @@ soak: install  ## kills real peers and learners 200 times during rounds; about 1
 	$(BIN)/python tests/network/killing.py --kills 200
 
 soak-sites: install  ## 100 studies of twenty sites in network namespaces, with random faults; needs root and hours
-	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m sites.twenty --studies 100 --faults 2 --least 15 --phase 8
+	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m sites.twenty --studies 100 --faults 2 --least 15 --phase 6
 
 soak-containers: install  ## kills, pauses and disconnects 20 containers during rounds; needs Docker, and root to make a base; about 15 minutes
 	[ "$(BASE)" != p2p-labeldp-base ] || docker image inspect $(BASE) > /dev/null 2>&1 || configs/deploy/make-base $(BASE)

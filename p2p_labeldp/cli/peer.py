@@ -119,14 +119,17 @@ def command(
             help="Allow masked sums beside other releases of the label, up to this epsilon in all.",
         ),
     ] = None,
+    exit_status: Annotated[
+        bool, typer.Option("--exit-status", help="Without a report, exit with a status as `join` does instead of 0.")
+    ] = False,
 ) -> int:
     """See ``HELP``."""
     import time
     from dataclasses import replace
-    from functools import partial
 
     from p2p_labeldp.cli.enrol import read_enrolment
     from p2p_labeldp.cli.keygen import keys_of
+    from p2p_labeldp.cli.output import peer_ending
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.network import store
     from p2p_labeldp.network.peer_setup import Party
@@ -187,13 +190,22 @@ def command(
     elif not quiet:
         typer.echo(f"this peer is {keys.peer_id.hex()}@{listen}", err=True)
     tell = lines.hear if log_json else _say_nothing if quiet else _say
+    ends: list[Ended] = []
+
+    def outcome(ended: Ended) -> None:
+        ends.append(ended)
+        tell_outcome(ended, as_json=as_json)
+
     try:
         with Stopping() as stopping:
-            outcome = partial(tell_outcome, as_json=as_json)
             take_part([party], tell=tell, ended=outcome, stopping=stopping, operator=place, tls=tls)
+        spent = bool(kept.ledger().rounds(label_id))
     finally:
         kept.close()
-    return 0
+    status, line = peer_ending.of(ends[0] if ends else None, spent=spent, stopped=stopping.asked)
+    if status and not (quiet or log_json):
+        typer.echo(line, err=True)
+    return int(status) if exit_status else 0
 
 
 def take_part(

@@ -35,6 +35,7 @@ import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Fact, Flipped
+from p2p_labeldp.network import durable_files
 from p2p_labeldp.protocol import stored_events as kept
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
@@ -133,7 +134,7 @@ class Store:
             self._db.close()
             raise
         if fresh:
-            _sync(path.parent)
+            durable_files.sync(path.parent)
 
     def _open(self, peer_id: str) -> str:
         db = self._db
@@ -163,7 +164,8 @@ class Store:
             owner, state_id = db.execute("SELECT peer_id, state_id FROM owner").fetchone()
             if owner != peer_id:
                 raise ConfigurationError(f"{str(self.path)!r} is the state file of peer {owner[:16]}", field="--state")
-            return str(state_id)
+        db.execute("PRAGMA wal_checkpoint(TRUNCATE)")  # ``read_receipt`` cannot see the write-ahead log
+        return str(state_id)
 
     @contextmanager
     def _transaction(self) -> Iterator[None]:
@@ -171,7 +173,8 @@ class Store:
         try:
             yield
         except BaseException:
-            self._db.execute("ROLLBACK")
+            if self._db.in_transaction:  # on a full disk SQLite rolls back by itself
+                self._db.execute("ROLLBACK")
             raise
         self._db.execute("COMMIT")
 
@@ -399,17 +402,9 @@ def _mark(mark: Path, peer_id: str, state_id: str) -> None:
             file.flush()
             os.fsync(file.fileno())
         new.replace(mark)
-        _sync(mark.parent)
+        durable_files.sync(mark.parent)
     except OSError as exc:
         raise ConfigurationError(
             f"{str(mark)!r} can't be written: {exc.strerror}; it has to record which state file belongs to the key",
             field="--key",
         ) from exc
-
-
-def _sync(directory: Path) -> None:
-    descriptor = os.open(directory, os.O_RDONLY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

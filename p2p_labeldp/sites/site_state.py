@@ -70,7 +70,7 @@ class Row:
 
     def rounds(self) -> set[str]:
         """Returns the ids (hex) of the rounds in which the label was exchanged."""
-        return {one.round_id for one in self.store.ledger()._of(self.example.label_id)}
+        return self.store.ledger().rounds(self.example.label_id)
 
 
 @dataclass(slots=True, kw_only=True)

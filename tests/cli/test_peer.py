@@ -7,6 +7,7 @@ import msgspec
 import pytest
 
 from p2p_labeldp.cli import main, peer
+from p2p_labeldp.cli.output import peer_ending
 from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
 
 ENDED = Ended(peer="me", outcome=Outcome.REFUSED, reason=Reason.POLICY)
@@ -110,6 +111,14 @@ def test_second_roster_is_refused_unless_allowed(brought, monkeypatch, arguments
     ledger.enter(RELEASE)
     why = ledger.against_roster("label", round_id=bytes(32), roster=b"other", flip_probability=0.1)
     assert (why is None) == allowed
+
+
+def test_exit_status_says_why_there_is_no_report_if_asked_for(brought):
+    assert brought("--exit-status")[0] == 5
+    lost = Ended(peer="me", outcome=Outcome.ABSTAINED, reason=Reason.TOO_FEW_HOLDING)
+    for spent, stopped, status in ((False, False, 3), (True, False, 4), (True, True, 143)):
+        found, line = peer_ending.of(lost, spent=spent, stopped=stopped)
+        assert (found, "Label spent" in line) == (status, spent)
 
 
 def test_help_has_an_example(capsys):

@@ -14,7 +14,7 @@ from free_ports import free_ports
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.reports.dashboard import Kind, serving
+from p2p_labeldp.reports.dashboard import Dashboard, Kind, serving
 
 SETTINGS = Path(__file__).parents[2] / "configs/deploy"
 HOST = "127.0.0.1"
@@ -54,7 +54,8 @@ async def test_the_longest_signed_message_and_its_reply_pass(ports):
     await server.close()
 
 
-def test_events_of_the_dashboard_arrive_while_the_round_runs(ports):
+def test_events_of_the_dashboard_arrive_while_the_round_runs(ports, monkeypatch):
+    monkeypatch.setattr(Dashboard, "_event", lambda _, seen: (1, b"" if seen else b"event: state\n"))  # fills no buffer
     request = urllib.request.Request(f"http://{HOST}:{ports[0]}/dashboard/events", headers={"Host": "study.example"})
     with (
         serving((HOST, ports[2]), title="round", kind=Kind("learner"), say=print),

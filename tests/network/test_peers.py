@@ -4,6 +4,7 @@ The rounds take seconds, because real connections need real time. No test assert
 """
 
 import asyncio
+import dataclasses
 import gc
 import os
 import sqlite3
@@ -386,6 +387,18 @@ async def test_one_peer_of_a_process_requests_the_round_before_the_others(fails)
     ended = await asyncio.gather(*asking, return_exceptions=True)
     assert out == [0, 1, 2]
     assert [type(end) for end in ended] == [TimeoutError if fails else type(None), type(None), type(None)]
+
+
+async def test_all_report_although_one_peer_has_only_a_wrong_contact(tmp_path, monkeypatch):
+    usual, wrong = parties, Address(bytes(32), "127.0.0.1", *free_ports(1))
+
+    def apart(*arguments, **options):
+        first, *others = usual(*arguments, **options)
+        others = [dataclasses.replace(one, contacts=one.contacts[1:]) for one in others]
+        return [dataclasses.replace(first, contacts=(wrong,)), *others]
+
+    monkeypatch.setitem(globals(), "parties", apart)
+    assert (await play(tmp_path))[0] == [REPORTED] * 3
 
 
 async def test_a_learner_that_cannot_store_its_round_returns_no_result(tmp_path):

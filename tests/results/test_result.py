@@ -207,5 +207,5 @@ def test_files_are_written_completely_or_not_at_all_and_the_result_last(tmp_path
 
     with pytest.raises(OSError, match="no space left"), claimed(tmp_path) as directory:
         directory.write(result=RESULT, facts=facts(), noisy=NOISY, config=CONFIG)
-    assert [file.name for file in tmp_path.iterdir()] == ["config.json"]
+    assert not list(tmp_path.iterdir())
     assert results.CLAIM == ".running"

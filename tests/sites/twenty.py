@@ -225,7 +225,7 @@ def one_study(seed, options):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    for name, default in {"studies": 1, "seed": 0, "faults": 0, "least": 18, "rows": 1, "phase": 12}.items():
+    for name, default in {"studies": 1, "seed": 0, "faults": 0, "least": 18, "rows": 1, "phase": 10}.items():
         parser.add_argument(f"--{name}", type=int, default=default)
     parser.add_argument("--show", action="store_true")
     options, clock = parser.parse_args(), time.time

@@ -233,7 +233,7 @@ class Collector(Machine):
             case Push():
                 reply = self._gathering.take_record(message, now)
             case GetRoster():
-                reply = self._reply_with_roster(message)
+                reply = self._reply_with_roster(message, sender)
             case Report():
                 reply = self._take_report(message, sender, now)
             case _:
@@ -328,13 +328,15 @@ class Collector(Machine):
         self._cluster_of.update(dict.fromkeys(roster.members, signed.cluster))
         self._ordinals.update(zip(roster.members, signed.ordinals, strict=True))
 
-    def _reply_with_roster(self, message: GetRoster) -> Message:
+    def _reply_with_roster(self, message: GetRoster, sender: bytes) -> Message:
         if message.round_id != self.opened.round_id:
             return Refusal("another_round")
         if self.state is CollectorState.GATHERING:
             return Refusal("not_yet", retry=True)
         roster = self.rosters.get(message.cluster)
-        return Refusal("no_roster") if roster is None else RosterReply(roster.envelope, roster.proofs)
+        if roster is None:
+            return Refusal("no_roster")
+        return RosterReply(roster.envelope, roster.proofs, records=self._gathering.records_for(sender, message.cluster))
 
     # -- accepting -------------------------------------------------------------------------------------------------
 

@@ -138,6 +138,17 @@ class Gathering:
         self._machine.clear_alarm("pull")
         self._heard = []
 
+    def records_for(self, member: bytes, cluster: int) -> tuple[bytes, ...]:
+        """Returns the records that a member gets with its roster.
+
+        A peer with a wrong first contact is known only to the learner. Without its record, all members would refuse the
+        roster. In a local run all contacts are right.
+        """
+        known = self._census.of(cluster)
+        if self._terms.study or known is None or member not in known or len(known) > MAX_EARLY_MEMBERS:
+            return ()
+        return tuple(entry.envelope for entry in known)
+
     def _pull(self, to: Address, cluster: int | None, now: float) -> None:
         """Requests the records of ``cluster`` from a peer. If its cluster is not known (None), it replies with its own
         record. In this case a silent peer is asked again, because it can be the only known one of its cluster."""

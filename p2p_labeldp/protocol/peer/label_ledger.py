@@ -100,6 +100,10 @@ class Ledger:
         place = (round_id.hex(), roster.hex())
         return any((r.round_id, r.roster) != place for r in self._of(label_id))
 
+    def rounds(self, label_id: str) -> set[str]:
+        """Returns the ids (hex) of the rounds in which the label was released."""
+        return {release.round_id for release in self._releases.get(label_id, [])}
+
     def flipped(self, label_id: str) -> int | None:
         """Returns the released value of the label, which is used again instead of a new flip; None if there is none."""
         releases = self._of(label_id)

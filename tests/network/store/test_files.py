@@ -74,7 +74,7 @@ def other_peer(path):
     [
         (garbage, "is not a state file"),
         (other_program, "is a database of another program"),
-        (newer, "has version 99; this program reads versions up to 4"),
+        (newer, "has version 99; this program reads versions up to 5"),
         (other_peer, f"is the state file of peer {OTHER[:16]}"),
         (Path.mkdir, "can't be opened"),
     ],

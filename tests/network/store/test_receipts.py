@@ -35,6 +35,13 @@ def test_the_receipt_of_the_last_round_can_be_read_while_the_peer_runs(open_stor
     assert kept.path.read_bytes() == before
 
 
+def test_the_state_of_a_peer_in_its_first_round_is_recognised(open_store):
+    kept = open_store()
+    kept(joined(round_id=A))
+    with pytest.raises(ConfigurationError, match="the peer has not finished a round"):
+        stores.read_receipt(kept.path)
+
+
 def test_files_without_a_receipt_are_refused_with_the_reason(open_store, tmp_path):
     kept = open_store()
     kept.close()
