@@ -46,6 +46,7 @@ MAX_RECORD_BYTES = 1024  # one signed record; a normal one has about 230
 MAX_CLUSTER_SIZE = 10_000  # limits every table of a cluster; the digest of so many records has 30 kB
 MAX_OFFER_BYTES = 256 << 10  # records in one reply; the others follow in the next exchange
 MAX_OFFER_RECORDS = 2048
+MAX_GROUP_BYTES = 1 << 16  # of a field with something for each member of a masked sum: 512 times 128 bytes
 MAX_EAGER_BYTES = 4096  # a smaller set of records is sent with the digest, which saves a message
 MAX_CONTACTS = 4  # peers named in one reply; few, because a malicious peer can name invalid ones
 
@@ -56,7 +57,7 @@ Salt = Annotated[int, Meta(ge=0, le=(1 << 63) - 1)]  # the widest that msgspec b
 RecordBytes = Annotated[bytes, Meta(max_length=MAX_RECORD_BYTES)]
 Records = Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_OFFER_RECORDS)]
 Envelope = Annotated[bytes, Meta(max_length=MAX_ENVELOPE_BYTES)]
-GroupBytes = Annotated[bytes, Meta(max_length=1 << 16)]  # up to 128 bytes for each member of a masked sum
+GroupBytes = Annotated[bytes, Meta(max_length=MAX_GROUP_BYTES)]
 RosterEnvelope = Annotated[bytes, Meta(max_length=MAX_ENVELOPE_BYTES // 2)]  # 10,000 ids; two fit a message
 # A host name or IP address as in URLs. Whether it exists shows when a peer connects to it. The pattern keeps other text
 # out of logs and tables.

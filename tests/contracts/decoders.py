@@ -23,6 +23,8 @@ from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip import ready_records as closing
 from p2p_labeldp.protocol.report import answer_info
+from p2p_labeldp.protocol.summing import counts, lists
+from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.statement import content
 from p2p_labeldp.results.statement import evidence_checks as signed
@@ -63,6 +65,13 @@ MESSAGES = [
     m.RoundReply(b"opening", True),
     m.Contribute(ROUND_ID, b"sealed"),
     m.Refusal("not_ready", retry=True),
+    m.GetDeal(ROSTER.digest),
+    m.Deal(bytes(32), bytes(32), b"boxes", b"digests"),
+    m.Dealers(b"envelope", b"boxes"),
+    m.Summands(b"envelope"),
+    m.Confirmations(bytes(32)),
+    m.Shares(b"sealed"),
+    m.NoSum(facts.Reason.NOT_SUMMED),
 ]
 
 
@@ -120,7 +129,28 @@ def check_receipt(envelope):
     return report.check_receipt(envelope, REPORT, keys=ME, learner=ME.peer_id)
 
 
+MASKED = msgspec.structs.replace(
+    manifest_of(),
+    target_epsilon=1.0,
+    flip_probability=None,
+    masking=manifest.Masking(colluding_share=0.05, one_group=True),
+)
+SUM = counts.terms_of(replace(OPENED, manifest=MASKED), roster=ROSTER.digest, members=ROSTER.members)
+
+
+def open_vector(plaintext):
+    adder = Adder(SUM, keys=LEARNER, round_keys=ROUND, dimension=2)
+    adder.step = Step.MASKING
+    sealed = ME.seal(ROUND.sealing_public, plaintext, info=SUM.info("vector", SUM.members[0]))
+    return adder.take(0, m.Report(ROUND_ID, ROSTER.digest, sealed))
+
+
 ENVELOPES = {
+    lists.DEALERS: (
+        partial(lists.open_list, lists.DEALERS, part_of=ROSTER.digest, keys=LEARNER, learner=ME.peer_id),
+        lists.MemberList(ROSTER.digest, (0, 1), (bytes(32), bytes(32))),
+        (lists.MemberList,),
+    ),
     directory.KIND: (open_peer_record, record_of(1), (directory.PeerRecord,)),
     manifest.KIND: (open_manifest, manifest_of(), (manifest.Manifest, manifest.Deadlines)),
     roster.KIND: (open_any_roster, None, (roster.Roster,)),
@@ -284,6 +314,12 @@ DECODERS = {
     ),
     "content of a contribution": Case(
         open_contribution, msgspec.msgpack.encode(CONTRIBUTION), covers=(federation.Contribution,)
+    ),
+    "manifest of masked counts": replace(
+        signed_by_somebody(manifest.KIND), valid=msgspec.msgpack.encode(MASKED), covers=(manifest.Masking,)
+    ),
+    "masked vector": Case(
+        open_vector, msgspec.msgpack.encode(lists.MaskedVector((0.0, 1.0), bytes(4))), covers=(lists.MaskedVector,)
     ),
     "box": Case(
         lambda box: ROUND.open(box, info=BOX_INFO), ME.seal(ROUND.sealing_public, b"\1", info=BOX_INFO), form="bytes"

@@ -21,7 +21,7 @@ from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.crypto.secret_sharing import SHARE_BYTES
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, RosterMismatch
 from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group
-from p2p_labeldp.protocol.messages import Hash
+from p2p_labeldp.protocol.messages import MAX_GROUP_BYTES, Hash
 from p2p_labeldp.protocol.report import MAX_FEATURES
 from p2p_labeldp.protocol.wire import decode_payload
 
@@ -110,7 +110,7 @@ def open_list(kind: str, envelope: bytes, *, part_of: bytes, keys: KeyRing, lear
     Raises:
         RemoteProtocolError: The learner did not sign it, it belongs to another sum, or it has a member twice.
     """
-    signed = keys.verify(kind, envelope)
+    signed = keys.verify(kind, envelope, max_bytes=MAX_GROUP_BYTES)
     if signed.peer_id != learner:
         raise AuthenticationFailed("the list is signed by another key than the learner's")
     listed = decode_payload(signed.payload, _decoder)
