@@ -1,12 +1,9 @@
-"""Mechanisms side by side on one table, at one guarantee, each with whom it trusts.
+"""Compares mechanisms on one table at one epsilon, and says which party each one trusts.
 
-- ``methods``: what is compared, whom each trusts and what it releases; settings that no label had a say in
-- ``interval``: of a mean over trials that share rows
-- ``trials``: plays them
-- ``row``: what came of it
+``methods`` describes the mechanisms, ``trials`` runs them, ``confidence_interval`` bounds their mean accuracy, and
+``row`` has the results.
 
-READS TRUE LABELS, those of every row: the accuracies are functions of them, and choosing a mechanism by them is a look
-at the labels. It is for whoever holds the table and may look.
+A comparison reads all true labels, and its accuracies are not private. Show it only to people who may see the labels.
 """
 
 from __future__ import annotations

@@ -22,11 +22,11 @@ def interval(shares: Sequence[float], *, held_out: int, trained_on: int) -> tupl
 
     Args:
         shares: The accuracy of each trial; at least 2.
-        held_out: Rows that measure a trial.
-        trained_on: Rows that train it.
+        held_out: Number of held-out rows in a trial.
+        trained_on: Number of training rows in a trial.
 
     Raises:
-        ConfigurationError: One trial, whose spread nobody knows.
+        ConfigurationError: There is only one trial, so the variance is unknown.
     """
     from scipy.stats import t
 

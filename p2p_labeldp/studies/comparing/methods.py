@@ -1,7 +1,7 @@
-"""What is compared, and what to know of each before its accuracy.
+"""The compared mechanisms, with their trust and their adversaries.
 
-All are set to the same epsilon; what that epsilon protects from whom differs, which is what the columns are for. No
-setting depends on labels: those of DP-SGD were fixed on the data sets that come with the package.
+All have the same epsilon, but it holds against different adversaries. No setting depends on the user's labels: those of
+DP-SGD were chosen on the bundled data sets.
 """
 
 from __future__ import annotations
@@ -20,21 +20,21 @@ from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.staged_rr import OneStageRR, TwoStageRR
 
 STEPS, CLIP, LEARNING_RATE = 20, 1.0, 1.0
-"""Of DP-SGD. All rows in each step: with some hundreds of rows, batches cost more noise than they save."""
+"""Settings of DP-SGD. Each step uses all rows: with a few hundred rows, batches cost more noise than they save."""
 ONE_LABEL, ONE_ROW = "differ in one label", "differ in one row, its features included"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Method:
-    """One mechanism, but for its numbers.
+    """Description of one mechanism.
 
     Args:
-        key: For a machine; of those with a configuration of their own its ``mechanism.kind``.
-        name: For a person.
-        trusted: With the true labels.
-        releases: What leaves.
-        against: Whom its epsilon holds against.
-        neighbours: What the tables have in common that it can't tell apart.
+        key: Name for programs; its ``mechanism.kind`` if it has one.
+        name: Name for people.
+        trusted: Party that sees the true labels.
+        releases: Its output.
+        against: Adversary that its epsilon holds against.
+        neighbours: How two neighbouring tables differ.
     """
 
     key: str
@@ -100,20 +100,19 @@ MAJORITY = Method(
 )
 
 ORDER = (RESAMPLING, MASKED_COUNTS, TWO_STAGE, UNIFORM_RR, CLUSTER_RR, ONE_STAGE, DP_SGD, NONE, MAJORITY)
-"""As they are shown: those that trust nobody first."""
+"""Order in the output. Mechanisms without a trusted party come first."""
 
 STAGED: dict[str, Callable[[int, float], LabelMechanism]] = {
     TWO_STAGE.key: lambda num_classes, epsilon: TwoStageRR(num_classes=num_classes, epsilon=epsilon),
     ONE_STAGE.key: lambda num_classes, epsilon: OneStageRR.calibrated(num_classes=num_classes, epsilon=epsilon),
 }
-"""Mechanisms in one place that no configuration names, from (K, epsilon)."""
+"""Creates the mechanisms that have no ``mechanism.kind``, from the number of classes and epsilon."""
 
 
 def central_delta(roster_delta: float, trained_on: int) -> float:
-    """Delta of DP-SGD: that of Algorithm 2's smallest cluster, or one in the number of rows where that is less.
+    """Returns the delta of DP-SGD: that of resampling in the smallest cluster, or 1/n if this is smaller.
 
-    A delta of 1/n or more would allow to publish a random row, and a trainer, who sees all rows, might. Algorithm 2
-    does not: there 1/s^2 is about one's own cluster.
+    A larger delta would allow the trainer, which sees all rows, to publish a random one.
     """
     return min(roster_delta, 1 / trained_on)
 
@@ -129,15 +128,15 @@ def trainer(*, epsilon: float, delta: float) -> DPSGD:
 
 
 def trainers_epsilon(chosen: DPSGD, delta: float) -> float:
-    """Upper bound of what ``trainer`` made, at ``delta``."""
+    """Returns the epsilon of a ``trainer`` at ``delta``."""
     return gaussian.epsilon(2 * math.sqrt(chosen.steps) / chosen.noise_multiplier, delta)
 
 
 def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
-    """Accuracy of its model on the held-out rows.
+    """Trains with DP-SGD and returns the accuracy on the held-out rows.
 
-    Features are standardised by the held-out rows, in which neighbours do not differ. By those that are trained on, one
-    row would move all others, and no clip would bound what it does to the sum.
+    The held-out rows standardise the features. If the training rows did, one row would change all others, and clipping
+    would not bound its effect.
     """
     mean, deviation = split.test_features.mean(axis=0), split.test_features.std(axis=0)
     deviation = np.where(deviation > 0, deviation, 1.0)

@@ -1,4 +1,4 @@
-"""What a comparison found: a row a mechanism."""
+"""Results of a comparison, one row for each mechanism."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ READS = (
     "this comparison reads the true labels, of every row and many times over: do it only with data you may look at, and"
     " publish neither these accuracies nor what you chose by them as if they were private"
 )
-"""What has to be said of every comparison."""
+"""Warnings that belong to every comparison."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,20 +23,20 @@ class Compared:
     """One mechanism.
 
     Args:
-        key: For a machine.
-        name: For a person.
-        accuracy: Mean over the trials, of a model trained on what is released, on held-out rows.
-        low: Where the accuracy's interval begins.
-        high: Where it ends.
-        accuracies: Of each trial.
+        key: Name for programs.
+        name: Name for people.
+        accuracy: Mean accuracy on held-out rows over the trials.
+        low: Lower end of its confidence interval.
+        high: Upper end.
+        accuracies: Accuracy in each trial.
         epsilon: Upper bound, in the worst cluster of the worst trial; infinite without privacy.
-        delta: Where ``epsilon`` holds.
-        neighbours: Tables that ``epsilon`` is about.
-        against: Whom it holds against.
-        local_epsilon: Against everyone but oneself; infinite where somebody is shown the true labels.
-        trusted: With the true labels.
-        releases: What leaves.
-        guarantee: All this in words.
+        delta: Delta of ``epsilon``.
+        neighbours: How two neighbouring tables differ.
+        against: Adversary that ``epsilon`` holds against.
+        local_epsilon: Epsilon against all other parties together; infinite if one sees the true labels.
+        trusted: Party that sees the true labels.
+        releases: Output of the mechanism.
+        guarantee: The guarantee as a sentence.
     """
 
     key: str
@@ -57,18 +57,18 @@ class Compared:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Comparison(Tabular):
-    """All of them.
+    """Results of all mechanisms.
 
     Args:
         rows: Mechanisms with a guarantee, Algorithm 2 first; then the others.
-        epsilon: What was asked of each.
-        trained_on: Rows that a trial trains on.
-        held_out: Rows that measure it.
+        epsilon: Target of each mechanism.
+        trained_on: Number of training rows in a trial.
+        held_out: Number of held-out rows in a trial.
         classes: Names of the labels.
-        cluster_sizes: The least and the largest cluster of all trials.
-        trials: How many.
+        cluster_sizes: Smallest and largest cluster size of all trials.
+        trials: Number of trials.
         seed: Seed of the first trial; None for randomness of the operating system.
-        model: What is trained on released labels.
+        model: Name of the model that is trained on released labels.
     """
 
     rows: tuple[Compared, ...]

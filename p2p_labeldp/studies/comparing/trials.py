@@ -39,7 +39,7 @@ _TRAINER = 1
 
 @dataclass(slots=True)
 class _Tally:
-    """What a method's trials add up to."""
+    """Totals of one mechanism's trials."""
 
     accuracies: list[float] = field(default_factory=list)
     epsilon: float = 0.0
@@ -62,13 +62,13 @@ def compare(
     table: OwnTable | None = None,
     on_trial: Callable[[int], None] = lambda number: None,
 ) -> Comparison:
-    """Every mechanism on the data of a configuration, at its target epsilon. READS THE TRUE LABELS.
+    """Runs every mechanism on the configured data at the target epsilon. This reads the true labels.
 
     Args:
         config: Data, clusters, target epsilon and model.
         seed: Seed of the first trial; each further trial takes the next number. None uses randomness of the operating
             system. The choice of held-out rows is always public.
-        trials: How many, 2 to 1000.
+        trials: Number of trials, 2 to 1000.
         data_directory: As in ``experiment.prepare``.
         table: A user's table, in place of the configuration's data.
         on_trial: Called with the number of each trial, from 1, once the trial is known to be possible.
@@ -114,10 +114,10 @@ def compare(
 
 
 def check(config: Config, *, seed: int | None, trials: int) -> float:
-    """The epsilon of all of them. Reads no data.
+    """Checks the settings and returns the target epsilon. Reads no data.
 
     Raises:
-        ConfigurationError: The configuration says more than a comparison can keep, or a number is out of range.
+        ConfigurationError: A setting does not apply to a comparison, or a number is out of range.
     """
     if not 2 <= check_count(trials, "trials") <= MOST_TRIALS:
         raise ConfigurationError(f"{trials} given; 2 to {MOST_TRIALS} are possible", field="trials")
@@ -135,7 +135,7 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
 
 
 def _play_all(one: Prepared, epsilon: float, tallies: Mapping[Method, _Tally]) -> None:
-    """One trial of everything but DP-SGD, whose delta is known when all trials have their clusters."""
+    """Runs one trial of all mechanisms except DP-SGD, whose delta depends on the clusters of all trials."""
     played = _played(one)
     promised = promise.of_clusters(played.rosters, one.config, len(one.split.label_space))
     tallies[methods.RESAMPLING].add(_accuracy(one, played.noisy), *_worst(promised))
@@ -148,7 +148,7 @@ def _play_all(one: Prepared, epsilon: float, tallies: Mapping[Method, _Tally]) -
 
 
 def _accuracy(prepared: Prepared, noisy: Noisy) -> float:
-    """Of the model of what is released."""
+    """Returns the accuracy of a model trained on the released labels."""
     model = learning.fit(prepared, noisy)
     if model is None:
         raise ConfigurationError(

@@ -1,8 +1,8 @@
-"""Privacy against cluster size: what is promised, what an attacker measures, what it costs in accuracy.
+"""Computes the guarantee, a measured lower bound and the accuracy for each cluster size.
 
 row        one cluster size: every number, and what it was computed with
 one_size   measures it
-kept       the rows in a file that an interrupted sweep goes on from
+saved_rows the file from which an interrupted sweep continues
 sweep      many sizes, in parallel
 """
 

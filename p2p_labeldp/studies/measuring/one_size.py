@@ -1,4 +1,4 @@
-"""One cluster size: the accountant's numbers, an audit of what runs, and the accuracy of a study.
+"""Computes the guarantees of one cluster size, audits its rounds, and measures the accuracy.
 
 Upper bounds come from ``accounting``, the lower bound from ``auditing``, which knows nothing of it. The audit runs the
 population engine, real peers (as processes or on the virtual network), or a user's mechanism. Each size has its own
@@ -43,31 +43,31 @@ from p2p_labeldp.studies.measuring.row import Row
 POPULATION = "population"
 TRIALS = 1_000_000
 LEAST_TRIALS_OF_PEERS = 3
-"""Clusters of real peers: one each in which nobody, one member and everybody holds a one."""
+"""Smallest number of audited clusters of real peers: one each in which no member, one member and all have label 1."""
 ACCURACY_ROUNDS = 5
-"""Studies whose accuracy is averaged: seeds s, s + 1, .., each with a split, a clustering and flips of its own."""
+"""Number of runs whose accuracy is averaged. They have consecutive seeds, and so their own splits, clusters and flips.
+"""
 _ROUND_NUMBERS = 1 << 10
-"""Round numbers set apart for a size: an audit of one takes three."""
+"""Round numbers reserved for each size. Its audit uses three."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Question:
-    """What is measured.
+    """Settings of a measurement.
 
     Args:
         config: Its data, model, and flip probability or target; its clusters are replaced by those of each size.
-        trials: Rounds of a cluster behind each lower bound; if not given, ``TRIALS``, or of real peers as many as one
-            round holds.
-        seed: Of the study.
-        confidence: Of each lower bound.
-        accuracy: Whether studies are run for the accuracy.
+        trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with real peers, the clusters of one round.
+        seed: Seed of all random choices.
+        confidence: Confidence of each lower bound.
+        accuracy: Whether to measure the accuracy too.
         engine: Engine that runs the audited rounds.
-        peers: In one round of real peers, at most.
+        peers: Largest number of real peers in one round.
         mechanism: A user's mechanism in place of an engine, as ``own_mechanism`` names it.
         table: A user's table, in place of the configuration's data.
 
     Raises:
-        ConfigurationError: A number out of range, or something that is not measured.
+        ConfigurationError: A number is out of range, or the configuration cannot be measured.
     """
 
     config: Config
@@ -123,7 +123,7 @@ class Question:
         )
 
     def trials_at(self, size: int) -> int:
-        """Rounds of a cluster of ``size`` that are played; of real peers a multiple of what one round holds."""
+        """Returns the number of audited clusters of this size. With real peers, they fill whole rounds."""
         if self.engine == POPULATION:
             return TRIALS if self.trials is None else self.trials
         return self.network(size, 0.25).whole_rounds(max(self.trials or 0, LEAST_TRIALS_OF_PEERS))
@@ -138,7 +138,7 @@ class Question:
         """Returns a cluster size that can be measured: 2 to 10^6, among real peers to 10^4.
 
         Raises:
-            ConfigurationError: Another one.
+            ConfigurationError: The size is out of range.
         """
         most = 10**6 if self.engine == POPULATION else MAX_CLUSTER_SIZE
         if not 2 <= check_count(size, "sizes") <= most:
@@ -149,7 +149,7 @@ class Question:
 
 
 def planned_flip(config: Config, size: int) -> float:
-    """The flip that is given, or the least at which s answers from s members hold the target at 1/s^2.
+    """Returns the given flip probability, or the smallest that meets the target at delta = 1/s^2 if all members answer.
 
     ``tolerated_loss`` is ignored, because all peers of the population engine answer. A run plans for it and flips a
     little more.
@@ -162,10 +162,10 @@ def planned_flip(config: Config, size: int) -> float:
 
 
 def measure(question: Question, size: int, playing: Callable[[int, int], None] = unwatched) -> Row:
-    """Everything about clusters of ``size``.
+    """Measures clusters of ``size`` members.
 
     Args:
-        question: What is measured.
+        question: Settings of the measurement.
         size: s.
         playing: Called when a round of real peers begins, with its number and the number of rounds.
 
@@ -208,7 +208,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
 
 
 def claimed_flip(question: Question, size: int) -> float:
-    """The planned flip; of a mechanism of one's own, what it says."""
+    """Returns the planned flip probability, or the one that a user's mechanism states."""
     planned = planned_flip(question.config, size)
     if question.mechanism is None:
         return planned
@@ -217,7 +217,7 @@ def claimed_flip(question: Question, size: int) -> float:
 
 
 def audited_at(*, size: int, flip: float, question: Question, playing: Callable[[int, int], None] = unwatched) -> Audit:
-    """The audit of what is measured, at 1/s^2."""
+    """Audits the engine or mechanism at delta = 1/s^2."""
     trials = question.trials_at(size)
     if question.engine != POPULATION:
         peers = dataclasses.replace(question.network(size, flip), playing=playing)

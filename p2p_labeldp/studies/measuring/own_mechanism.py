@@ -1,7 +1,7 @@
-"""A mechanism of the user's own, named as ``module:object`` or ``path/to/file.py:object``.
+"""Loads a user's mechanism, named as ``module:object`` or ``path/to/file.py:object``.
 
-The object is a ``Mechanism`` (``auditing.mechanism``), or a class or function that makes one; the latter is called with
-``flip_probability`` if it has a parameter of that name. Loading runs the user's code, which is what it was named for.
+The object is a ``Mechanism`` (``auditing.mechanism``), or a class or function that creates one. That gets
+``flip_probability`` if it has a parameter of this name. Loading runs the user's code.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def load(reference: str, *, flip_probability: float | None = None) -> Mechanism:
 
     Args:
         reference: ``module:object`` or ``file.py:object``.
-        flip_probability: For one that is made; None leaves it to the maker.
+        flip_probability: Passed to the class or function; None leaves its default.
 
     Raises:
         ConfigurationError: No such file, module or object, code that fails, or an object that is no mechanism.
@@ -49,10 +49,10 @@ def load(reference: str, *, flip_probability: float | None = None) -> Mechanism:
 
 
 def load_flipping(reference: str, *, flip_probability: float | None = None) -> Mechanism:
-    """The same, of one that claims to be resampling with binary labels: it says so by its ``flip_probability``.
+    """Loads a mechanism that claims to be resampling of two classes, by having a ``flip_probability``.
 
     Raises:
-        ConfigurationError: Also for any other mechanism.
+        ConfigurationError: It cannot be loaded, or is another kind of mechanism.
     """
     found = load(reference, flip_probability=flip_probability)
     if not flips(found):
@@ -70,7 +70,7 @@ def flips(mechanism: Mechanism) -> bool:
 
 
 def fingerprint(reference: str) -> str:
-    """``reference`` and the start of its source's SHA-256, so that rows of changed code are not taken for its own."""
+    """Returns ``reference`` with a digest of its source, so that changed code is measured again."""
     source = _imported(reference.rpartition(":")[0]).__file__
     content = Path(source).read_bytes() if source else b""
     return f"{reference}@{hashlib.sha256(content).hexdigest()[:12]}"
@@ -81,7 +81,7 @@ def blaming(reference: str) -> Iterator[None]:
     """Turns an exception of the user's code into one line with its location.
 
     Raises:
-        ConfigurationError: In place of it.
+        ConfigurationError: The user's code raised an exception.
     """
     try:
         yield

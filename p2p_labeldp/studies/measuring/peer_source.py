@@ -1,7 +1,7 @@
-"""Peers that talk to each other as something to audit: real processes, or the same machines on the virtual network.
+"""Runs rounds of real peers for an audit, as processes or on the virtual network.
 
-A round holds many clusters of one size, all features public and made up, labels as the audit wants them. The result is
-the events of the rounds. It has only what the learner and an observer of the label requests can see.
+A round has many clusters of one size, with synthetic features and the labels that the audit chooses. The audit gets
+only what the learner and an observer of the label requests can see.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from p2p_labeldp.protocol.peer.policy import LEAST_SIZE, Policy
 
 ENGINES = ("processes", "virtual")
 PEERS = 256
-"""Limit of a round: it takes minutes on two cores if each peer is a process."""
+"""Default number of peers in a round."""
 MAX_PEERS = 10_000
 DEGREE = 6  # first contacts of a peer; the default of runs
 TOLERATED_LOSS = 0.05  # likewise
@@ -38,19 +38,19 @@ Array = npt.NDArray[np.integer[Any]]
 
 
 def unwatched(rounds: int, of: int) -> None:
-    """Progress that nobody watches."""
+    """Ignores progress."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkSource:
-    """Clusters of one size, a round of many of them played as often as it takes.
+    """Runs as many rounds as an audit needs, each with many clusters of one size.
 
     Args:
         engine: One of ``ENGINES``.
-        cluster_size: s, 2 to the most that peers keep a directory of.
+        cluster_size: s, from 2 to the largest size of a roster.
         flip_probability: f.
         seed: Seed of the run. Each round's seed derives from it, the cluster size and the round's number.
-        peers: In one round, at most; one cluster is the least.
+        peers: Largest number of peers in a round. A round has at least one cluster.
         playing: Called when a round begins, with its number and the number of rounds.
 
     Raises:
@@ -77,17 +77,17 @@ class NetworkSource:
 
     @property
     def clusters(self) -> int:
-        """Of a round."""
+        """Number of clusters in a round."""
         return max(1, self.peers // self.cluster_size)
 
     def whole_rounds(self, trials: int) -> int:
-        """The least number of clusters, at least ``trials``, that fill whole rounds."""
+        """Rounds ``trials`` up to a number of clusters that fills whole rounds."""
         return math.ceil(trials / self.clusters) * self.clusters
 
     def draw_rounds(self, *, labels: Array) -> Rounds:
         """Observes one new cluster for each row of ``labels``, shape (rows, s); rows fill whole rounds.
 
-        Reports that got lost on the way, as some may on a busy machine, are unseen.
+        Lost reports, which can occur on a busy computer, count as not observed.
 
         Raises:
             ConfigurationError: Another shape.

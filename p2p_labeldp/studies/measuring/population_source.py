@@ -1,4 +1,4 @@
-"""The population engine as something to audit: the code that plays studies, behind what ``auditing`` asks for.
+"""Runs rounds of the population engine for an audit.
 
 ``auditing`` and ``population`` do not import each other. This module joins them.
 """
@@ -23,20 +23,19 @@ Array = npt.NDArray[np.integer[Any]]
 
 
 def unwatched(rounds: int) -> None:
-    """Progress that nobody watches."""
+    """Ignores progress."""
 
 
 @dataclass(slots=True, kw_only=True)
 class PopulationSource:
-    """One cluster, played as often as an audit likes. Every draw has its own round number, so draws share no random
-    choices.
+    """Runs one cluster as often as an audit needs. Each call has its own round number, and so its own random choices.
 
-    Within a draw, play c of the cluster has the peers c s .. c s + s - 1: independent plays, as of so many clusters.
+    Within a call, repetition c has the peers c s to c s + s - 1, so that the repetitions are independent.
 
     Args:
         cluster_size: s.
         flip_probability: f.
-        seed: Of the study.
+        seed: Seed of all random choices.
         exchange: ``resample``, or ``permute``, which an audit of the resampling must catch.
         first_round: Round number of the first draw, to keep apart sources that share a seed.
         drawn: Called with the number of further rounds as they are drawn.
@@ -51,7 +50,8 @@ class PopulationSource:
     _draws: int = field(default=0, init=False)
 
     def draw_ones(self, *, ones: int, rounds: int) -> Array:
-        """T of ``rounds`` new plays with a one at the first ``ones`` members, shape (rounds,).
+        """Returns the number of reported ones in each new round, shape (rounds,). The first ``ones`` members have label
+        1.
 
         Raises:
             ConfigurationError: ``ones`` or ``rounds`` out of range.
@@ -77,7 +77,7 @@ class PopulationSource:
         return counts
 
     def draw_rounds(self, *, labels: Array) -> Rounds:
-        """One new play for each row of ``labels``, shape (rows, s), with all that happened in it."""
+        """Runs one new round for each row of ``labels``, shape (rows, s), and returns flips, selections and reports."""
         if labels.ndim != 2 or labels.shape[1] != self.cluster_size:
             raise ConfigurationError(
                 f"shape {labels.shape} given; (rows, {self.cluster_size}) is needed", field="labels"

@@ -1,4 +1,4 @@
-"""What is known of one cluster size. As JSON an infinity is the string ``"inf"``, as in a run's result."""
+"""The results for one cluster size. In JSON, infinity is the string ``"inf"``."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
-    """One cluster size. All epsilons are of one label in one round, of s answers from s members."""
+    """One cluster size. All epsilons are for one label in one round in which all members answer."""
 
     cluster_size: int
-    """s."""
+    """Number of members, s."""
     flip_probability: float
-    """f, given or planned for s."""
+    """Flip probability f, given or planned for this size."""
     delta: float
     """1/s^2."""
     local_epsilon: float
@@ -26,37 +26,37 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """(f s)^(-1/2), the statement of arXiv 2110.02159v1 without its constants: an order of magnitude, no guarantee;
     infinite where nothing is stated."""
     epsilon: float
-    """Exact, against the learner alone, at ``delta``."""
+    """Exact epsilon against the learner alone, at ``delta``."""
     shuffle_epsilon: float
-    """Exact, of a trusted shuffler with the same flips, at ``delta``."""
+    """Exact epsilon of a trusted shuffler with the same flip probability, at ``delta``."""
     mate_epsilon: float
-    """Against the learner with one mate that keeps logs, at ``mate_delta``."""
+    """Epsilon against the learner with one colluding member, at ``mate_delta``."""
     mate_delta: float
     """Probability that the colluding member gets the victim's true label, plus ``delta``."""
     epsilon_lower: float
-    """Measured: what the best test on the learner's view proves at ``delta``."""
+    """Lower bound at ``delta`` that the audit proves from the learner's view."""
     confidence: float
-    """Of ``epsilon_lower``."""
+    """Confidence of ``epsilon_lower``."""
     direction: str
-    """Of the test, fixed beforehand: ``add`` or ``remove``."""
+    """Direction of the test, chosen before the data: ``add`` or ``remove``."""
     trials: int
-    """Rounds of a cluster that were played for ``epsilon_lower``: half with a one, half with none; among real peers a
-    third each, and in the last third everybody holds a one."""
+    """Number of audited rounds of a cluster. In half of them one member has label 1, in the others none. With real
+    peers these are a third each, and in the last third all members have label 1."""
     counted: int
-    """Of the trials those that ``epsilon_lower`` counts: with a one or none, and everybody reporting."""
+    """Number of trials that ``epsilon_lower`` uses: at most one member had label 1, and all reported."""
     engine: str
-    """Who played them: ``population``, ``virtual`` or ``processes``."""
+    """Engine of the trials: ``population``, ``virtual`` or ``processes``."""
     peers: int | None
-    """In a round of real peers, at most; null where there are none."""
+    """Largest number of peers in a round; null for the population engine."""
     mechanism: str
-    """The user's own that was measured in place of an engine, and the start of its source's SHA-256; or empty."""
+    """Name and digest of the user's mechanism that was measured in place of an engine; otherwise empty."""
     verdict: str
-    """Of the conformance: ``pass`` or ``fail``."""
+    """Result of the conformance tests: ``pass`` or ``fail``."""
     least_p_value: float
-    """Of its checks."""
+    """Smallest p-value of these tests."""
     accuracy: float | None
-    """Mean share of held-out rows labelled rightly, by models trained on reports of rounds in which every cluster had s
-    members or more and the flip was f; null if the data has fewer than s rows."""
+    """Mean accuracy on held-out rows, with flip probability f and clusters of at least s members; null if the data has
+    fewer than s rows."""
     accuracy_non_private: float | None
     """Accuracy of a model trained on the true labels."""
     accuracy_cluster_size: float | None
@@ -64,9 +64,9 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     config_hash: str
     """SHA-256 of the configuration."""
     seed: int
-    """Of the study."""
+    """Seed of all random choices."""
     version: str
-    """Of this package."""
+    """Version of this package."""
 
 
 def plain(row: Row) -> dict[str, Any]:
@@ -76,10 +76,10 @@ def plain(row: Row) -> dict[str, Any]:
 
 
 def to_line(row: Row) -> str:
-    """A line of JSON, with its end.
+    """Returns the row as a line of JSON, with a line break.
 
     Raises:
-        ValueError: A NaN, which is no result.
+        ValueError: A value is NaN.
     """
     return json.dumps(plain(row), allow_nan=False) + "\n"
 
@@ -88,7 +88,7 @@ def from_line(line: str | bytes) -> Row:
     """The inverse of ``to_line``.
 
     Raises:
-        ConfigurationError: No row.
+        ConfigurationError: The line is not a row.
     """
     try:
         return msgspec.convert(json.loads(line), Row, strict=False)  # not strict: "inf" is a number

@@ -1,4 +1,4 @@
-"""The rows of a sweep in a file of JSON lines, each appended whole when it is known, so that nothing is measured twice.
+"""Appends each finished row to a file of JSON lines, so that an interrupted sweep measures nothing twice.
 
 One process at a time holds the file, by a lock that ends with it. A line that was cut off by a crash is dropped when
 the file is opened again. Rows of other configurations, seeds, numbers of trials and versions stay in the file and are
@@ -39,7 +39,7 @@ class Kept:
         self._rows.append(row)
 
     def answers(self, question: Question) -> dict[int, Row]:
-        """The rows that answer a question, by cluster size."""
+        """Returns the rows that were measured with these settings, by cluster size."""
         wanted = (
             *question.measured,
             config_hash(question.config),

@@ -1,4 +1,4 @@
-"""Many sizes, largest first, on processes of this machine or on a Dask cluster."""
+"""Measures many cluster sizes, the largest first, in local processes or on a Dask cluster."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from p2p_labeldp.studies.measuring.saved_rows import Kept
 
 
 def check(question: Question, *, sizes: Sequence[int], jobs: int = 1, dask: str | None = None) -> list[int]:
-    """The sizes of a sweep that is possible: each once, in increasing order.
+    """Checks a sweep, and returns its distinct sizes in increasing order.
 
     Raises:
         ConfigurationError: A size or number of jobs out of range, or Dask asked for and not installed.
@@ -44,14 +44,14 @@ def sweep(
     on_row: Callable[[Row], None] = lambda row: None,
     playing: Callable[[int, int], None] = unwatched,
 ) -> list[Row]:
-    """The row of each size, in increasing order; those that are kept are not measured again.
+    """Returns the row of each size, in increasing order. Saved rows are not measured again.
 
     The rows do not depend on ``jobs``, because each size has its own randomness.
 
     Args:
-        question: What is measured.
+        question: Settings of the measurement.
         sizes: Cluster sizes; one given twice counts once.
-        kept: Where rows are looked up and kept.
+        kept: File of saved rows.
         jobs: Processes of this machine; with 1 everything runs in this one.
         dask: Address of a scheduler whose workers measure instead; its workers need this package.
         on_row: Called with each row as soon as it is measured and saved.
@@ -85,7 +85,7 @@ def _measured(
 
 @contextmanager
 def _backend(jobs: int, dask: str | None) -> Iterator[int]:
-    """Tells joblib where to work, and how many at a time."""
+    """Selects joblib's backend, and yields the number of parallel jobs."""
     import joblib
 
     if dask is None:
@@ -98,7 +98,7 @@ def _backend(jobs: int, dask: str | None) -> Iterator[int]:
 
 
 def _dask_client(address: str) -> Any:
-    """The class, unconnected."""
+    """Imports and returns Dask's client class."""
     try:
         from dask.distributed import Client
     except ImportError as exc:
