@@ -1,4 +1,4 @@
-"""The learner of a deployment: one round with peers that are somewhere else, and the model of what they report."""
+"""Runs one round with peers of other owners, and trains a model on their reports."""
 
 from __future__ import annotations
 
@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.events import Accepted, Fact, Outcome, Traffic
+from p2p_labeldp.events import Accepted, Fact, Outcome, SumEnded, Traffic
 from p2p_labeldp.experiment import preparation as preparing
 from p2p_labeldp.experiment import run_round as playing
 from p2p_labeldp.experiment import training as learning
+from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import Progress, Silence
 from p2p_labeldp.experiment.running import Run, versions
 from p2p_labeldp.network import event_loop as loops
@@ -19,7 +20,6 @@ from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.result import Accuracy, Result
 from p2p_labeldp.results.statement import Basis, Engine
 
@@ -51,19 +51,19 @@ def learn_from_peers(
     Args:
         config: Terms of the round; the clustering is fitted to the public features of its data set, whose labels only
             measure the model.
-        coins: The learner's.
+        coins: The learner's secret.
         host: Where to listen.
         port: Where to listen.
-        say: Is told how far it is, a line at a time.
+        say: Receives lines of progress.
         stopping: Ends the round early.
-        store: Where the learner keeps its round; a round it died in is taken up. The caller has it forget the round
-            when the result is in safe hands.
-        proposal: The round, if it was signed beforehand: by this learner, with these terms; its deadlines count from
-            then. Otherwise one is signed that opens now.
-        operator: Where to answer the operator; nowhere if not given.
-        on_fact: Is told what happens, instead of ``say``.
-        progress: Is told how far it is, too; of how many peers there will be, 0.
-        watcher: Is told of the host.
+        store: State file of the learner; an unfinished round in it is resumed. The caller erases the round after it has
+            saved the result.
+        proposal: A manifest that this learner signed before; its deadlines count from then. By default a new round
+            opens now.
+        operator: Address for the operator's requests, if any.
+        on_fact: Receives each event, in place of ``say``.
+        progress: Receives the progress too. The number of peers is unknown and given as 0.
+        watcher: Receives the host, for monitoring.
         bind: Address to listen on, where it is not ``host``, by which peers know it.
         tls: Serves and calls by TLS, if given.
 
@@ -89,6 +89,8 @@ def learn_from_peers(
             on_fact(fact)
         elif isinstance(fact, Accepted):
             say(f"{fact.at:6.1f} s  accepted a report for cluster {fact.cluster}")
+        elif isinstance(fact, SumEnded) and fact.failure is not None:
+            say(f"{fact.at:6.1f} s  group {fact.group} has no sum: {fact.failure}")
 
     def announce(address: Address) -> None:
         left = terms.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
@@ -124,12 +126,10 @@ def learn_from_peers(
     counts = {Outcome.REPORTED.value: len(noisy.labels), Outcome.UNREACHABLE.value: members - len(noisy.labels)}
     traffic = [fact for fact in heard if isinstance(fact, Traffic)]
     model = learning.fit(prepared, noisy)
-    clusters = promise.of_clusters(collected.rosters, config, len(prepared.split.label_space))
     result = Result(
         peers=members,
         outcomes={name: count for name, count in counts.items() if count},
-        clusters=clusters,
-        views=promise.of_views(collected.rosters, clusters, config, len(prepared.split.label_space)),
+        **guarantees_of(prepared, collected.rosters, collected.counted),
         accuracy=Accuracy(
             private=None if model is None else learning.measured(prepared, model),
             non_private=None,
@@ -153,5 +153,5 @@ def learn_from_peers(
         evidence=collected.evidence,
         keys=keys,
     )
-    # a learner that died as it told of its rosters tells of them again
+    # A restarted learner can publish the events of its rosters twice.
     return Run(result=result, facts=list(dict.fromkeys(heard)), noisy=noisy, config=config, basis=basis)

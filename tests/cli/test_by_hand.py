@@ -316,3 +316,42 @@ def test_commands_for_deployments_have_no_seed_option(capsys):
         text = capsys.readouterr().out
         assert "--seed" not in text
         assert "Example" in text
+
+
+@pytest.mark.processes
+def test_three_peers_add_up_masked_counts_and_their_labels_are_spent(tmp_path, capsys, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert main(["examples"]) == 0
+    for number in range(4):
+        assert main(["keygen", f"{number}.key"]) == 0
+    ids, ports = capsys.readouterr().out.split()[-4:], free_ports(4)
+    own = [("--key", f"{i}.key", "--listen", f"127.0.0.1:{port}", "--json") for i, port in enumerate(ports)]
+    settings = [
+        "mechanism.kind=masked_counts",
+        "exchange.quorum=3",
+        *(f"exchange.deadlines.{name}=200" for name in PHASES),
+    ]
+    serving = ("learner", "by-hand", *own[3], *(f"--set={one}" for one in settings))
+    known = (
+        "--classes",
+        CLASSES,
+        f"--learner={ids[3]}@127.0.0.1:{ports[3]}",
+        f"--contact={ids[0]}@127.0.0.1:{ports[0]}",
+    )
+    peers = [("peer", f"people/{i}.json", *own[i], *known, "--max-epsilon=1") for i in range(3)]
+    running = [command(*serving, "--out=out"), *(command(*peer) for peer in peers)]
+    try:
+        result, *ended = [json.loads(process.communicate(timeout=PATIENCE)[0]) for process in running]
+        assert [one["outcome"] for one in ended] == ["reported"] * 3
+        assert (sum(result["sums"][0]), result["clusters"][0]["delta"]) == (3, 0)
+        assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
+        assert "in the masked sum of group 0 of 3" in capsys.readouterr().out
+        assert main(["report", "out"]) == 0
+        running += [command(*serving), command(*peers[0], "--label-budget=1.5")]
+        outcome, said = running[-1].communicate(timeout=PATIENCE)
+        assert json.loads(outcome)["reason"] == "label_spent"
+        assert "epsilon 2 in all, above 1.5" in said
+    finally:
+        for process in running:
+            process.kill()
+            process.communicate()

@@ -156,7 +156,9 @@ class Board:
                 self._count_records(fact.cluster)
             case Signed():
                 row = self._cluster(fact.cluster)
-                row.update(size=fact.size, flip=fact.flip_probability, delta=fact.delta, needed=fact.holding_minimum)
+                row.update(size=fact.size, delta=fact.delta, needed=fact.holding_minimum)
+                if fact.delta:  # members of a masked sum flip no label
+                    row["flip"] = fact.flip_probability
                 self._count_records(fact.cluster)
             case Ended():
                 self._end(fact)
