@@ -51,6 +51,7 @@ PEERS, LEARNER = 7, 7  # the learner's place among the parties
 DEADLINES = Deadlines(join=6.0, exchange=12.0, closing=15.0, report=18.0)
 PATIENCE_SECONDS = 8.0  # after the last deadline
 KILLS_A_ROUND = 6
+EARLY_SHARE = 0.25  # of the deadlines, about as long as a round with early endings takes
 MAX_FACTS, MAX_AWAY_SECONDS = 10, 1.0
 
 
@@ -94,9 +95,13 @@ class Round:
         kills: The plan.
         forgetful: Names of kinds of facts that are not written, though the party believes they are: the control.
         pace: How much longer than usual the phases are, on a machine that is busy.
+        early: Whether phases end when all peers are done.
     """
 
-    def __init__(self, directory: Path, kills: list[Kill], forgetful: tuple[str, ...], pace: float) -> None:
+    def __init__(
+        self, directory: Path, kills: list[Kill], forgetful: tuple[str, ...], pace: float, early: bool
+    ) -> None:
+        self._early = early
         self._directory, self._forgetful, self._pace = directory, forgetful, pace
         self._give_up = pace * DEADLINES.report + PATIENCE_SECONDS
         self._at_facts = {i: [k for k in kills if k.victim == i and k.fact] for i in range(PEERS + 1)}
@@ -241,6 +246,7 @@ class Round:
             deadlines=DEADLINES,
             gossip_period=0.25,
             study=False,
+            quorum=PEERS if self._early else 0,
         ).slowed(self._pace)
         key = self._directory / f"{LEARNER}.key"
         disk = store.open_beside(key, peer_id=self._ids[LEARNER])
@@ -311,7 +317,13 @@ def _reserved() -> socket.socket:
 
 
 def soak(
-    plans: list[list[Kill]], *, kills: int, pace: float, forgetful: tuple[str, ...], say: Callable[[str], None]
+    plans: list[list[Kill]],
+    *,
+    kills: int,
+    pace: float,
+    forgetful: tuple[str, ...],
+    say: Callable[[str], None],
+    early: bool,
 ) -> Outcome:
     """Runs rounds until ``kills`` processes were killed."""
     total = Outcome()
@@ -319,7 +331,7 @@ def soak(
         if total.kills >= kills:
             break
         with tempfile.TemporaryDirectory() as directory:
-            done = Round(Path(directory), drawn, forgetful, pace).play()
+            done = Round(Path(directory), drawn, forgetful, pace, early).play()
         total.kills += done.kills
         total.at_facts += done.at_facts
         total.reports += done.reports
@@ -340,6 +352,7 @@ def main() -> int:
         "--kill", action="append", default=[], metavar="PARTY:N[:KIND]", help="One round; dies at its n-th fact."
     )
     parser.add_argument("--json", action="store_true", help="Print the summary as one JSON object.")
+    parser.add_argument("--early-endings", action="store_true", help="End each phase when all peers are done.")
     given = parser.parse_args()
 
     def say(line: str) -> None:
@@ -347,11 +360,14 @@ def main() -> int:
             print(line, flush=True)
 
     rng = random.Random(given.seed)
-    plans = [plan(rng, given.pace) for _ in range(10 + given.kills)]  # all drawn before the first round
+    length = given.pace * (EARLY_SHARE if given.early_endings else 1.0)
+    plans = [plan(rng, length) for _ in range(10 + given.kills)]  # all drawn before the first round
     if given.kill:
         asked = [(*text.split(":"), "")[:3] for text in given.kill]
         plans = [[Kill(int(victim), None, int(fact), 0.3, kind) for victim, fact, kind in asked]]
-    total = soak(plans, kills=given.kills, pace=given.pace, forgetful=tuple(given.forget), say=say)
+    total = soak(
+        plans, kills=given.kills, pace=given.pace, forgetful=tuple(given.forget), say=say, early=given.early_endings
+    )
     summary = {
         "seed": given.seed,
         "kills": total.kills,

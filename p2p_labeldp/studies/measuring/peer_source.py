@@ -131,6 +131,7 @@ class NetworkSource:
                 deadlines=chosen.deadlines(),
                 gossip_period=chosen.gossip_period,
                 study=True,
+                quorum=len(labels),
             ),
             features=np.repeat(centres, self.cluster_size, axis=0),
             labels=labels,
