@@ -54,7 +54,7 @@ def fresh_rounds_epsilon(
         cluster_size: s.
         flip_probability: f, in every round.
         rounds: R.
-        delta: Of all rounds together.
+        delta: Delta of all rounds together.
         reports: r of each round; the cluster size if not given.
 
     Raises:
@@ -105,7 +105,7 @@ def loss_distribution(
         flip_probability: f.
         ones: k, of the s - 1 other members.
         reports: r; the cluster size if not given.
-        interval: Of the grid.
+        interval: Step of the grid.
 
     Raises:
         UnsupportedComposition: The count does not exist.

@@ -13,7 +13,7 @@ class Guarantee:
     """(epsilon, delta)-label differential privacy: neighbours differ in one label.
 
     Args:
-        view: Who looks: ``learner``, ``learner+t`` (with t mates that follow the protocol), ``learner+all``, ``mates``.
+        view: The adversary: ``learner``, ``learner+t`` (with t colluding members), ``learner+all``, ``mates``.
         epsilon: Upper bound, at least 0; infinite where there is no privacy.
         delta: In [0, 1].
         method: How the number was found, in words a reader can look up in the accounting package.

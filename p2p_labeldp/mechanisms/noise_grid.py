@@ -80,7 +80,7 @@ def enlarged(standard_deviation: float, *, sensitivity: float, rounding: float) 
     """Standard deviation that protects as well after rounding to the grid as the given one does before.
 
     Args:
-        standard_deviation: Of the noise, above 0.
+        standard_deviation: Standard deviation of the noise, above 0.
         sensitivity: Largest distance of the values of two neighbouring data sets before they are rounded.
         rounding: Largest distance that rounding adds, in grid steps: sqrt(d) for d numbers.
 

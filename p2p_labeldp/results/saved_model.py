@@ -28,7 +28,7 @@ from p2p_labeldp.results.result import Noisy
 
 COLUMNS, MODEL = "columns.json", "model.npz"
 VERSION = 1
-"""Of the arrays in ``model.npz``. A change of their meaning needs a new one."""
+"""Format version of the arrays in ``model.npz``. A change of their meaning needs a new one."""
 MAX_BYTES = 4 << 30
 """Unpacked arrays. A forest of half a million rows has a tenth of it."""
 _BLOCK = 10_000  # rows that are scored at once

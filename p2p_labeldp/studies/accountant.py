@@ -40,7 +40,7 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
     """An account as JSON. It has no label and no peer."""
 
     version: str
-    """Of the package that wrote it."""
+    """Version of the package that wrote it."""
     releases: tuple[AnyRelease, ...]
     """In their order."""
     together: tuple[Subset, ...]

@@ -65,7 +65,7 @@ class Attack:
         trials: Number of guesses.
         breaches: Number of guesses that were close enough.
         posterior: Mean probability of success by the density that the mechanism states; None if it is unknown.
-        standard_error: Of the share of breaches, around ``posterior`` if it is known.
+        standard_error: Standard error of the share of breaches, around ``posterior`` if it is known.
     """
 
     trials: int

@@ -144,7 +144,7 @@ def worst_count(
         evaluate: ``evaluate(low, high, fine, floor)`` gives a bound on all counts of a block, and what it cost; exact
             for a block of one. It may be raised to ``floor``; ``fine`` asks for a bound that costs more.
         tolerance: By how much the result may exceed the value that has been found.
-        budget: Of cost.
+        budget: Largest total cost.
     """
     covered, spent = evaluate(0, pool - 1, False, 0.0)
     if covered <= tolerance(0.0):  # one distribution for all: reports are noise, or delta exceeds total variation

@@ -97,7 +97,7 @@ class Iteration:
         return _check_alpha(alpha) * self.mu(remaining) ** 2 / 2
 
     def random_order_renyi(self, alpha: float) -> float:
-        """Of order ``alpha`` in a random order: exp((alpha-1) eps) is at most the mean of its value over positions."""
+        """Returns the Renyi epsilon for a random order: exp((alpha-1) eps) is at most its mean over the positions."""
         losses = (_check_alpha(alpha) - 1) * alpha * self._means() ** 2 / 2
         return float(special.logsumexp(losses) - math.log(self.steps)) / (alpha - 1)
 

@@ -26,13 +26,13 @@ INTERVAL = 1e-4
 RANGE = 12.0
 """Larger losses, of noise below .9, have a coarser grid: time and memory grow with its points."""
 POINTS, MOST_POINTS = 60_000, 500_000
-"""Of the coarser grid, on each side. T steps on a grid of d raise epsilon by up to 3 T d^2. So d is at most
+"""Points of the coarser grid, on each side. T steps on a grid of d raise epsilon by up to 3 T d^2. So d is at most
 ``INTERVAL`` sqrt(FINE_STEPS/T), if that needs no more than the larger number of points."""
 FINE_STEPS = 10_000
 LEAST_DELTA = 1e-12
 """Below it the truncation of dp-accounting's convolutions makes every epsilon infinite or wrong."""
 CONVOLUTION_ERROR = 2e-16
-"""Of each step, charged to delta: composing T steps raises rounded Fourier coefficients to the T-th power. Measured
+"""Error per step, charged to delta: composing T steps raises rounded Fourier coefficients to the T-th power. Measured
 against the exact Gaussian mechanism it was up to 4e-17, and deltas below it came out too small, or negative."""
 
 PRECISION = 2e-3

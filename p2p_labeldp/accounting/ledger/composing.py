@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 LEAST_DELTA = 1e-12
 """Below it, what dp-accounting truncates makes every epsilon infinite."""
 CONVOLUTION_ERROR = 1e-15
-"""Of each convolution, charged to delta."""
+"""Error of each convolution, charged to delta."""
 
 Counts = Mapping[Release, int]
 """Number of independent releases of each kind."""

@@ -223,7 +223,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         )
 
     def _reports(self, members: Members) -> int:
-        """Of all rounds together."""
+        """Number of reports of all rounds together."""
         return self.rounds * (members.size if self.reports is None else self.reports)
 
 

@@ -34,7 +34,7 @@ COUNTED = {
 SECONDS_BETWEEN_LINES = 5.0
 SECONDS_BETWEEN_UPDATES = 0.1
 SECONDS_UNNOTICED, SECONDS_BETWEEN_REMINDERS = 2.0, 10.0
-"""Of a step that has no events to count."""
+"""Times of progress lines in a step that has no events to count."""
 
 
 class ProgressLine:

@@ -203,7 +203,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
         label: Name of the label column. New rows need no such column.
         classes: The classes, in the order of the model's outputs.
         columns: One reading for each column that became features.
-        version: Of this record.
+        version: Format version of this record.
     """
 
     label: str

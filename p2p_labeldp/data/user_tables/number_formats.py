@@ -58,7 +58,7 @@ def number(text: str, decimal: str) -> Number | None:
     """Reads a text, or returns None if it is no finite number.
 
     Args:
-        text: Of a cell.
+        text: Text of a cell.
         decimal: ``.`` or ``,``; empty if each text shows its own.
     """
     found = _TEXT.fullmatch(text if text.isascii() else unicodedata.normalize("NFKC", text))  # wide digits

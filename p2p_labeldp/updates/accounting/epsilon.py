@@ -189,7 +189,7 @@ def side_by_side(rounds: Rounds, *, epsilon: float, delta: float, sigma: float |
     Args:
         rounds: The planned rounds.
         epsilon: Target at ``delta``.
-        delta: Of both guarantees.
+        delta: Delta of both guarantees.
         sigma: Standard deviation that is used. By default the required one; 0 means no noise, which guarantees nothing.
     """
     needed = rounds.sigma_for(epsilon=epsilon, delta=delta)

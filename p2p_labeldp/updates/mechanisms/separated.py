@@ -61,7 +61,7 @@ class Separated:
             max_radius: Norm to which larger updates are clipped.
             magnitude: "absolute" for ScalarDP, "relative" for ScalarRelDP.
             norm: "l2" for PrivUnit2, "l-infinity" for PrivUnitInfinity.
-            calibration: Of PrivUnit2.
+            calibration: Calibration of PrivUnit2.
 
         Raises:
             ConfigurationError: A parameter is out of range, or theorem1 is combined with "l-infinity".

@@ -125,7 +125,7 @@ class MaskedAggregator(Machine):
         average: Turns a sum into an average.
         initial: The first model.
         keys: The learner's keys, which also open the peers' vectors.
-        addresses: Of the peers, by id.
+        addresses: Address of each peer, by id.
     """
 
     def __init__(
