@@ -161,7 +161,7 @@ def test_central_mechanisms_accept_a_table_only_on_the_population_engine(capsys,
     said = result(capsys, *asked, "--engine", "population", "--epsilon", "2")
     assert (said["seed"], said["views"][0]["delta"]) == (None, 0.0)
     assert main(["run", *asked, "--engine", "virtual", "--quiet"]) == 2
-    assert "mechanism.kind: 'uniform_rr' given; 'resampling' is what peers do" in capsys.readouterr().err
+    assert "mechanism.kind: 'uniform_rr' given; peers run 'resampling'" in capsys.readouterr().err
 
 
 def test_configuration_can_name_a_table(capsys, tmp_path, csv, monkeypatch):

@@ -113,7 +113,7 @@ def test_only_in_memory_networks_create_transparent_keys():
             }.get(type(node), lambda _: [])(node)
             if {"transparent_keys", "_TransparentKeys"} & set(names):
                 uses.add(path.relative_to(PACKAGE).as_posix())
-    assert uses == {"engines/virtual.py", "updates/engines/virtual.py"}  # the in-memory network's own plays
+    assert uses == {"engines/virtual.py", "updates/engines/virtual.py", "updates/engines/masked.py"}
 
 
 def test_real_and_transparent_keys_do_not_read_each_other():

@@ -7,6 +7,7 @@ The tests also check that every refusal message in the source is compared.
 import ast
 import inspect
 import re
+from unittest import mock
 
 import pytest
 
@@ -14,6 +15,7 @@ from p2p_labeldp.events import Rejected
 from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.admission import Admission, enrol
+from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import Contradiction
 from p2p_labeldp.protocol.peer import exchange_phase as exchanging
 from p2p_labeldp.protocol.peer import join_phase as joining
@@ -21,7 +23,9 @@ from p2p_labeldp.protocol.peer import label_ledger as ledger
 from p2p_labeldp.protocol.peer import peer, policy
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
-from protocol import test_manifest, test_roster
+from p2p_labeldp.protocol.stored_events import Summed
+from p2p_labeldp.protocol.summing.peer import SummingPeer
+from protocol import little_round, test_manifest, test_roster
 from protocol.little_round import DEADLINES, Hand, committed, gathered, given, keys, open_round, record
 from protocol.little_round import peer as party
 from protocol.little_round import roster as signed
@@ -30,6 +34,7 @@ from protocol.peer import test_policy
 
 ENROLMENT, OTHER = keys(700), keys(701)
 LISTED = {"admission": Admission.ALLOWLIST, "enrolment_key": ENROLMENT.peer_id}
+MASKED = open_round(masking=Masking(colluding_share=0.05, one_group=True))
 PINNED = Policy(enrolment_key=ENROLMENT.peer_id)
 
 
@@ -68,6 +73,14 @@ def spent(label, **changes):
     return test_ledger.six(label=label, ledger=Ledger([test_ledger.release(**changes)]))
 
 
+def summed(label, opened):
+    """The label was in the masked sum of the round ``MASKED``."""
+    terms = {"epsilon": 1.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
+    entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **terms)
+    with mock.patch.object(little_round, "Peer", SummingPeer if opened is MASKED else peer.Peer):
+        return joins(label, opened=opened, ledger=Ledger([entry]))
+
+
 # A peer with one of two labels is played as far as its refusal.
 REFUSED = {
     **{
@@ -89,6 +102,8 @@ REFUSED = {
         label, ledger=Ledger([test_ledger.release(label_space=LabelSpace(classes=("yes", "no")).digest)])
     ),
     "a label spent in another roster": lambda label: spent(label, flip_probability=test_ledger.SIX_FLIP),
+    "a label spent in a masked sum": lambda label: summed(label, open_round()),
+    "a masked sum that the learner repeats": lambda label: summed(label, MASKED),
     "a label spent at another flip probability": spent,
     "a label that costs the local epsilon by now": again,
     **{
