@@ -16,7 +16,8 @@ def test_all_sites_that_can_take_part_report_and_the_others_are_told_why(tmp_pat
     if (why := why_not()) is not None:
         pytest.skip(why)
     environment = {**os.environ, "OPENBLAS_NUM_THREADS": "1", "TMPDIR": str(tmp_path), "PYTHONUTF8": "1"}
-    command = [sys.executable, "-m", "sites.twenty"]
+    phase = min(max(10, round(3 * os.getloadavg()[0] / os.cpu_count())), 40)  # seconds; longer on a busy computer
+    command = [sys.executable, "-m", "sites.twenty", f"--phase={phase}"]
     done = subprocess.run(command, cwd=Path(__file__).parents[1], env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     found = json.loads(done.stdout)

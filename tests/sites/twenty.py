@@ -14,6 +14,7 @@ import contextlib
 import ctypes
 import gc
 import importlib
+import io
 import json
 import os
 import random
@@ -170,7 +171,12 @@ def play(study, rng, options):
     for at, ends, party, kind in sorted(steps):
         time.sleep(max(began + at * options.phase - time.monotonic(), 0))
         study.fault(party, kind, not ends)
-    until(lambda: not [party for party in (*NAMES, "learner") if study.running(party)])
+
+    def ended():
+        assert "the most that the study allows" not in log(RESTARTED), "all attempts were void"
+        return not [party for party in (*NAMES, "learner") if study.running(party)]
+
+    until(ended)
     return faults
 
 
@@ -235,6 +241,8 @@ def main():
     for module in (*(f"p2p_labeldp.{name}" for name in PRELOADED), "sklearn.linear_model", "sklearn.pipeline"):
         importlib.import_module(module)
     sys.modules["p2p_labeldp.sites.codes"].COST = 2  # sixty codes would cost more than the round
+    with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(io.StringIO()):
+        sys.modules["p2p_labeldp.cli"].main(["keygen", f"{folder}/key"])  # typer imports more at its first command
     gc.freeze()
     total = collections.Counter()
     for seed in range(options.seed, options.seed + options.studies):
