@@ -19,7 +19,6 @@ from p2p_labeldp.errors import ConfigurationError
 if TYPE_CHECKING:
     from p2p_labeldp.network.store import Store
 
-LISTEN = "127.0.0.1:7800"
 HELP = """Open one round and train on its reports.
 
 The clusters are fitted to the features of the configured data set, which are public. The labels come from the peers.
@@ -51,12 +50,9 @@ def command(
         str, typer.Argument(metavar="[NAME|PATH]", help="Configuration of the round, or an invitation.")
     ] = "by-hand",
     listen: Annotated[
-        str | None,
-        typer.Option(
-            metavar="HOST:PORT",
-            help=f"Address at which peers reach the learner. Default: {LISTEN}, or that of the invitation.",
-        ),
-    ] = None,
+        str,
+        typer.Option(metavar="HOST:PORT", help="Address at which peers reach the learner. An invitation has its own."),
+    ] = "127.0.0.1:7800",
     key: Annotated[
         str | None, typer.Option(metavar="FILE", help="Key file, made by keygen. Default: a new key.")
     ] = None,
@@ -94,6 +90,7 @@ def command(
     tls_authority: TlsAuthority = None,
     log_json: LogJson = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    context: typer.Context = None,  # type: ignore[assignment]  # typer gives it; programs need not
 ) -> None:
     """See ``HELP``."""
     if configuration.endswith(study.SUFFIX):
@@ -110,7 +107,9 @@ def command(
             )
         invited, shown = invitation.read(configuration), study.Lines(as_json=as_json or log_json, quiet=quiet)
         keys = study.keys_in(key, role="learner", ids=[invited.learner])
-        host, port, tls = study.listener(invited.study.learner, listen, tls_certificate, tls_key)
+        source = None if context is None else context.get_parameter_source("listen")
+        given = None if source is not None and source.name == "DEFAULT" else listen
+        host, port, tls = study.listener(invited.study.learner, given, tls_certificate, tls_key)
         with closing(_store(key, state, used, new_state=new_state)) as store:
             at = bind_of(bind) or host, port, tls
             raise typer.Exit(shown.end(study_learner.run(invited, keys=keys, store=store, at=at, out=out, lines=shown)))
@@ -128,7 +127,7 @@ def command(
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result, run_directory
 
-    host, port = parse_place(LISTEN if listen is None else listen, field="--listen")
+    host, port = parse_place(listen, field="--listen")
     if key is None and (state is not None or new_state):
         raise ConfigurationError(
             "given without --key; a state file belongs to a key, so add --key FILE", field="--state"

@@ -123,6 +123,16 @@ def test_each_role_needs_its_own_key(code, refusal):
         assert "--key: 'outsider.key' given" in refusal(*command, "heart.invite", "--key", "outsider.key")
 
 
+def test_the_learner_listens_at_the_invitations_address_unless_another_is_given(monkeypatch):
+    places, own = [], invited().study.learner.place()
+    monkeypatch.setattr(
+        "p2p_labeldp.cli.study_learner.run", lambda _, at, **__: places.append(at[:2]) or Ending(Exit.FREE, "")
+    )
+    for listen in ([], ["--listen", "127.0.0.1:7800"]):
+        assert main(["learner", "heart.invite", "--key", "learner.key", "--out", "heart", *listen]) == 3
+    assert places == [own, ("127.0.0.1", 7800)]
+
+
 def test_doctor_names_the_services_that_do_not_answer(code, capsys):
     assert main(["doctor", "heart.invite"]) == 1
     assert capsys.readouterr().out.count("nothing listens there") == 2
