@@ -32,6 +32,15 @@ WHO = {
         "The learner with one other participant",
         "One participant follows the protocol, but tells the learner which members it exchanged labels with.",
     ),
+    "learner+site": (
+        "The learner with one site, or with the study's office",
+        "A site can request every changed label, and the office can invent sites.",
+    ),
+    "learner+relay": (
+        "The learner with a relay",
+        "A relay cannot read messages. It sees which sites exchange them and when, which can show whose changed label"
+        " is in which report.",
+    ),
     "learner+all": (
         "The learner with everyone else",
         "All other participants help the learner, or one participant breaks the protocol and requests every label, or"

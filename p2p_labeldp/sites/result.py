@@ -15,7 +15,7 @@ from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning import erm
 from p2p_labeldp.network.http.client import Traffic
 from p2p_labeldp.network.round_outcome import Collected
-from p2p_labeldp.results import round_guarantees
+from p2p_labeldp.results import round_guarantees, site_views
 from p2p_labeldp.results.result import Accuracy, Noisy, Result
 from p2p_labeldp.results.statement import Basis, Engine
 from p2p_labeldp.sites import guarantee, table
@@ -42,12 +42,13 @@ def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Fact], 
     )
     classes, members = LabelSpace(classes=study.classes), sum(roster.size for roster in rosters)
     clusters = round_guarantees.of_clusters(rosters, settings, len(classes))
+    views = round_guarantees.of_views(rosters, clusters, settings, len(classes))
     counts = {Outcome.REPORTED.value: len(reports), Outcome.UNREACHABLE.value: members - len(reports)}
     result = Result(
         peers=members,
         outcomes={name: count for name, count in counts.items() if count},
         clusters=clusters,
-        views=round_guarantees.of_views(rosters, clusters, settings, len(classes)),
+        views=site_views.among_sites(views, relay=bool(study.relays)),
         accuracy=Accuracy(private=None, non_private=None, majority=None),
         seconds={"total": max(fact.at for fact in facts)},
         messages=sent.messages_sent,

@@ -13,6 +13,7 @@ from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.reports.html.saved_run import RESAMPLING, KeptRun
 from p2p_labeldp.results.result import ClusterResult
+from p2p_labeldp.results.site_views import SITE
 
 POINTS = 25
 ROSTER_SIZE = 100
@@ -97,7 +98,7 @@ def by_size(run: KeptRun) -> Curve:
     """
     cluster = worst(run.result.clusters)
     f, num_classes = cluster.flip_probability, classes_of(cluster)
-    if f is None or f == 0 or not _exchanged(run):
+    if f is None or f == 0 or not _exchanged(run) or _among_sites(run):
         return []
     sizes = [one.size for one in run.result.clusters]
     most, points = (MOST_SIZE, POINTS) if num_classes == 2 else (MOST_CLASS_SIZE, CLASS_POINTS)
@@ -119,6 +120,11 @@ def _epsilon_without_losses(run: KeptRun, s: int, f: float, num_classes: int) ->
     return planning.roster_epsilon(s, s, f, delta, num_classes=num_classes)
 
 
+def _among_sites(run: KeptRun) -> bool:
+    """Returns whether the run is a study among sites. The curves of one round would leave out its other attempts."""
+    return any(view.view == SITE for view in run.result.views)
+
+
 def _exchanged(run: KeptRun) -> bool:
     """Returns whether peers exchange labels. Otherwise all adversaries have the same epsilon."""
     return run.mechanism in (RESAMPLING, "permute")
@@ -136,7 +142,7 @@ def _delta(run: KeptRun, cluster: ClusterResult) -> tuple[Callable[[float], floa
     f, s, num_classes = cluster.flip_probability, cluster.size, classes_of(cluster)
     if not _exchanged(run):
         return (None if math.isinf(cluster.epsilon) else lambda at: pure(cluster.epsilon, at)), False
-    if f is None or f == 0:
+    if f is None or f == 0 or _among_sites(run):
         return None, False
     classes = Classes(cluster_size=s, num_classes=num_classes, flip_probability=f)
     if run.mechanism == "permute":

@@ -108,7 +108,9 @@ def _what(run: KeptRun) -> str:
         ("Randomness", f"known seed {result.seed}: not private" if result.study else "secret, without a seed"),
     ]
     notes = "".join(f"<li>{escape(note)}</li>" for note in result.notes)
-    read = f"<p><strong>How the table was read, with warnings</strong></p><ul>{notes}</ul>" if notes else ""
+    read = (
+        f"<p><strong>How the table was read and protected, with warnings</strong></p><ul>{notes}</ul>" if notes else ""
+    )
     brief = markup.table(("", ""), rows, caption="The run")
     return f"<p>{MECHANISMS.get(run.mechanism, '')}</p>{brief}{read}"
 

@@ -22,6 +22,8 @@ HELD_OUT = "accuracy is measured on held-out rows, whose labels are not protecte
 VIEWS = {
     "learner": "learner alone",
     "learner+1": "learner with 1 member",
+    "learner+site": "learner with a site",
+    "learner+relay": "learner with a relay",
     "learner+all": "learner with everyone",
     "mates": "members alone",
     "curator": "the curator",

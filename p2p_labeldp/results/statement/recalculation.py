@@ -18,7 +18,7 @@ from p2p_labeldp.labels import MAX_CLASSES
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.network.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import feature_sums, masked_rounds
+from p2p_labeldp.results import feature_sums, masked_rounds, site_views
 from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.ordered_views import ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
@@ -163,6 +163,9 @@ def _epsilons(statement: Statement, clusters: list[ClusterResult], terms: Config
 
 
 def _views(statement: Statement, views: list[ViewResult]) -> Check:
+    names = {view.view for view in statement.views}
+    if site_views.SITE in names:
+        views = site_views.among_sites(views, relay=site_views.RELAY in names)
     for stated, found in zip_longest(statement.views, views):
         if stated is None or found is None or stated.view != found.view:
             return failed("views", f"calculated for {', '.join(view.view for view in views)}, but others are stated")
