@@ -1,4 +1,4 @@
-"""What numbers people is told from what measures them, by name and by values."""
+"""Names and values distinguish identifiers from measurements."""
 
 import numpy as np
 import pytest
