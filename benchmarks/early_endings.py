@@ -15,7 +15,7 @@ import sys
 import time
 
 from p2p_labeldp import config
-from p2p_labeldp.engines.interface import Played
+from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.events import Asked, Committed, Ended, Exchanged, Joined, Ready, Reported
 from p2p_labeldp.experiment import prepare
@@ -37,7 +37,7 @@ def settings(peers: int, packed: int) -> list[str]:
     ]
 
 
-def times(played: Played) -> str:
+def times(played: EngineResult) -> str:
     """Returns when the last peer did what, in seconds after the opening."""
     steps = {
         "joined": Joined,

@@ -31,15 +31,15 @@ from packed_peers import study_of
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto import Keys, SigningKey
 from p2p_labeldp.crypto.identity import verify
-from p2p_labeldp.engines.interface import Study, Where, of_study, peer_specs
+from p2p_labeldp.engines.interface import LocalRound, of_study, peer_specs
 from p2p_labeldp.engines.processes import loopback_addresses, parent_death
 from p2p_labeldp.events import Accepted, Ended, Event, Opened
 from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.network.round_parameters import Terms
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.peer.exchange_phase import ASK_SHARES
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 PEERS = 200
 DEADLINES = Deadlines(join=16.0, exchange=26.0, closing=36.0, report=40.0)
@@ -109,14 +109,14 @@ async def floor(peers: int, asks: float, reports: float) -> float:
     return took / peers
 
 
-async def play(study: Study, *, sink: Callable[[Event], None]) -> None:
+async def play(study: LocalRound, *, sink: Callable[[Event], None]) -> None:
     """Runs the whole round in this process."""
     block = loopback_addresses.claim(len(study) + 1)
     host, port = block.address(0)
     learner, stopped = Keys(os.urandom(32)), asyncio.Event()
     announced: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
 
-    async def terms() -> Terms:
+    async def terms() -> RoundParameters:
         return study.terms
 
     serving = asyncio.create_task(
@@ -129,7 +129,7 @@ async def play(study: Study, *, sink: Callable[[Event], None]) -> None:
         secrets=[None] * len(study),
         ids=[ring.peer_id for ring in rings],
         places=[block.address(i + 1) for i in range(len(study))],
-        learner=Where(where.peer_id, where.host, where.port),
+        learner=Address(where.peer_id, where.host, where.port),
     )
     await run_peers([of_study(spec, ring) for spec, ring in zip(specs, rings, strict=True)], sink)
     stopped.set()

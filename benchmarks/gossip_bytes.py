@@ -37,17 +37,18 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.interface import PeerSpec, Study, Where, of_study, peer_specs
+from p2p_labeldp.engines.interface import LocalRound, PeerSpec, of_study, peer_specs
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import AnyMessage, Digest, GetManifest, Message, Offer, Push, Topic
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 PERIOD = 1.0
 JOIN_SPREAD_SECONDS = 1.0
@@ -72,7 +73,7 @@ class Counted:
 class Tap:
     """Wraps a state machine and records the messages that it gets and sends."""
 
-    def __init__(self, machine: Machine, me: bytes, world: World) -> None:
+    def __init__(self, machine: StateMachine, me: bytes, world: World) -> None:
         self._machine, self._me, self._world = machine, me, world
 
     def __getattr__(self, name: str) -> object:
@@ -120,8 +121,8 @@ class World:
         centres = np.array([[100.0 * i, 0.0] for i in range(count)])
         features = centres[self._cluster_of]
         clustering = Clustering(mean=[0.0, 0.0], scale=[1.0, 1.0], centroids=centres, cluster_of_centroid=range(count))
-        study = Study(
-            terms=Terms(
+        study = LocalRound(
+            terms=RoundParameters(
                 classes=("no", "yes"),
                 clustering=clustering.to_payload(),
                 target_epsilon=None,
@@ -149,7 +150,7 @@ class World:
             round_keys=round_keys,
             rng=random.Random(seed + 1),  # noqa: S311  the same pulls again
         )
-        where = Where(learner.peer_id, "127.0.0.2", 7400)
+        where = Address(learner.peer_id, "127.0.0.2", 7400)
         self._network.add(Tap(self._collector, learner.peer_id, self), where.address())
         self._rings = [Counted(randomness.replay(seed, i).identity()) for i in range(self.peers)]
         places = [(f"127.1.{i // 250}.{i % 250}", 7400) for i in range(self.peers)]
@@ -166,7 +167,7 @@ class World:
         self.record_bytes += len(own.envelope)
         self._seen[ring.peer_id].add(own.envelope)
         self._collector.receive(GetManifest(spec.host, spec.port), ring.peer_id, self._network.now)
-        self._network.add(Tap(peer, ring.peer_id, self), Where(ring.peer_id, spec.host, spec.port).address())
+        self._network.add(Tap(peer, ring.peer_id, self), Address(ring.peer_id, spec.host, spec.port).address())
 
     def count(self, request: AnyMessage, message: Message, sender: bytes, receiver: bytes, now: float) -> None:
         if not isinstance(request, Digest | Push):

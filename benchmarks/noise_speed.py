@@ -18,8 +18,9 @@ from collections.abc import Callable
 
 import numpy as np
 
-from p2p_labeldp import keyed_stream, randomness
+from p2p_labeldp import randomness
 from p2p_labeldp.mechanisms.rounded_gaussian import standard
+from p2p_labeldp.randomness import keyed_stream
 
 
 def seconds(work: Callable[[], object]) -> float:

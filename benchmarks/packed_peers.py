@@ -23,11 +23,11 @@ import numpy as np
 
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.interface import Study
+from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.events import Ended
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 CLUSTER_SIZE = 100
 DEGREE = 4
@@ -44,7 +44,7 @@ def study_of(
     graph: str = "seeds",
     deadlines: Deadlines = DEADLINES,
     gossip_period: float = GOSSIP_PERIOD,
-) -> Study:
+) -> LocalRound:
     """Returns peers near the points (0, 0), (20, 0), ... Their first contacts do not depend on clusters."""
     clusters = peers // CLUSTER_SIZE
     rng = np.random.default_rng(0)
@@ -52,7 +52,7 @@ def study_of(
     features = np.repeat(centres, CLUSTER_SIZE, axis=0) + rng.uniform(-1.0, 1.0, size=(clusters * CLUSTER_SIZE, 2))
     rng.shuffle(features)
     clustering = Clustering(mean=[0.0, 0.0], scale=[1.0, 1.0], centroids=centres, cluster_of_centroid=range(clusters))
-    terms = Terms(
+    terms = RoundParameters(
         classes=("no", "yes"),
         clustering=clustering.to_payload(),
         target_epsilon=1.0,
@@ -63,7 +63,7 @@ def study_of(
         gossip_period=gossip_period,
         study=True,
     )
-    return Study(
+    return LocalRound(
         terms=terms,
         features=features,
         labels=(features[:, 1] > 0).astype(np.int64),

@@ -27,14 +27,14 @@ import numpy as np
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import Study
+from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.virtual import VirtualNetwork
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.effects import Address
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import AnyMessage, Message
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 PERIOD = 1.0
 JOIN_PERIODS = 16
@@ -44,7 +44,7 @@ ROUND_OF_THE_FLOOR = (300, 100)  # number of peers, size of a cluster
 FLOOR_MESSAGES = 100_000
 
 
-def study(peers: int, size: int, seed: int = 1) -> Study:
+def study(peers: int, size: int, seed: int = 1) -> LocalRound:
     """Returns peers in clusters of one size."""
     count = max(peers // size, 1)
     clusters = np.minimum(np.arange(peers) // size, count - 1)
@@ -52,8 +52,8 @@ def study(peers: int, size: int, seed: int = 1) -> Study:
     clustering = Clustering(mean=[0.0, 0.0], scale=[1.0, 1.0], centroids=centres, cluster_of_centroid=range(count))
     join = PERIOD * (JOIN_PERIODS + count / CLUSTERS_A_PERIOD)
     exchange, closing, report = (join + i * PHASE_SECONDS for i in (1, 2, 3))
-    return Study(
-        terms=Terms(
+    return LocalRound(
+        terms=RoundParameters(
             classes=("no", "yes"),
             clustering=clustering.to_payload(),
             target_epsilon=None,
@@ -74,18 +74,18 @@ def study(peers: int, size: int, seed: int = 1) -> Study:
 def exchanges() -> list[tuple[AnyMessage, AnyMessage]]:
     """Returns requests and replies of a real round, in order."""
     found: list[tuple[AnyMessage, AnyMessage]] = []
-    answered = Machine.answered
+    answered = StateMachine.answered
 
-    def noted(self: Machine, send_id: int, reply: AnyMessage, now: float) -> None:
+    def noted(self: StateMachine, send_id: int, reply: AnyMessage, now: float) -> None:
         request = self._sent[send_id][2]
         answered(self, send_id, reply, now)
         found.append((request, reply))  # type: ignore[arg-type]  # one of AnyMessage
 
-    Machine.answered = noted  # type: ignore[method-assign]  # records messages during one round
+    StateMachine.answered = noted  # type: ignore[method-assign]  # records messages during one round
     try:
         virtual.play(study(*ROUND_OF_THE_FLOOR))
     finally:
-        Machine.answered = answered  # type: ignore[method-assign]  # restores the method
+        StateMachine.answered = answered  # type: ignore[method-assign]  # restores the method
     return found
 
 
@@ -102,7 +102,7 @@ def floor(said: Sequence[tuple[AnyMessage, AnyMessage]]) -> float:
     return (time.process_time() - start) / FLOOR_MESSAGES
 
 
-class Parrot(Machine):
+class Parrot(StateMachine):
     """Sends one recorded request per period, and answers with recorded replies."""
 
     over = False

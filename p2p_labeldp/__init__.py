@@ -6,7 +6,7 @@ trains on these reports.
 
 The folders, from the bottom up; a module imports only from the lines above its own:
 
-- ``errors``, ``keyed_stream``, ``json_text``: exceptions; keyed random bits; JSON with infinity
+- ``errors``, ``json_text``: exceptions and range checks; JSON with infinity
 - ``labels``, ``randomness``, ``events``: classes and examples; all random numbers; everything that a round records
 - ``config``, ``crypto``, ``mechanisms``: configuration files; keys, signatures, encryption; mechanisms for labels
 - ``data``, ``accounting``, ``learning``, ``auditing``: data sets and users' tables; upper bounds of epsilon; models;
@@ -45,28 +45,28 @@ if TYPE_CHECKING:
 __version__ = "0.1.0"
 
 __all__ = [
-    "simulate",
+    "Accountant",
+    "Config",
+    "ConfigurationError",
+    "LabelDPClassifier",
+    "LabelDPError",
+    "ReleasedLabels",
+    "Result",
+    "RosterPlan",
+    "Run",
+    "__version__",
     "account",
-    "plan",
-    "measure",
     "audit",
     "compare",
     "federate",
-    "release_labels",
-    "ReleasedLabels",
-    "LabelDPClassifier",
-    "Accountant",
     "load",
-    "run",
-    "Config",
-    "Run",
-    "Result",
+    "measure",
+    "plan",
     "plan_roster",
+    "release_labels",
     "roster_epsilon",
-    "RosterPlan",
-    "LabelDPError",
-    "ConfigurationError",
-    "__version__",
+    "run",
+    "simulate",
 ]
 
 _HOMES = {

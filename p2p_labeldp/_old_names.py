@@ -1,4 +1,4 @@
-"""Old import paths, which keep working: modules and definitions that have moved, and where they are now.
+"""Old import paths, which keep working: modules and definitions that were moved or renamed.
 
 An old path gives the same module object as the new one, so ``isinstance`` and patched names keep their meaning, and
 ``python -m`` with an old path starts the module. All names here are without ``p2p_labeldp.``.
@@ -81,6 +81,7 @@ MODULES = {
     "federated.ledgers": "updates.guarantees",
     "federated.population": "updates.engines.population",
     "federated.result": "updates.result",
+    "keyed_stream": "randomness.keyed_stream",
     "learning.dpsgd": "learning.dp_sgd",
     "learning.local_update": "updates.models.local_update",
     "learning.models": "updates.models.regression",
@@ -133,6 +134,8 @@ MODULES = {
     "network.pace": "engines.phase_lengths",
     "network.party": "network.peer_setup",
     "network.peer_process": "network.peers",
+    "network.round_outcome": "protocol.round_outcome",
+    "network.round_parameters": "protocol.round_parameters",
     "network.stopping": "network.stop_signals",
     "network.study": "engines.interface",
     "network.study_party": "engines.processes.single_party",
@@ -183,6 +186,7 @@ MODULES = {
     "protocol.strangers": "protocol.gossip.other_clusters",
     "protocol.transitions": "protocol.machine",
     "protocol.update_ledger": "protocol.peer.update_ledger",
+    "ranges": "errors",
     "reports.answers": "reports.terminal.answers",
     "reports.cautions": "reports.result_warnings",
     "reports.compared": "reports.terminal.comparison_table",
@@ -239,13 +243,13 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "address_of": "cli.options.peer_address",
     },
     "engines.interface": {
-        "Collected": "network.round_outcome",
-        "CollectedReport": "network.round_outcome",
-        "CollectedRoster": "network.round_outcome",
-        "Evidence": "network.round_outcome",
-        "Terms": "network.round_parameters",
-        "collected": "network.round_outcome",
-        "evidence_of": "network.round_outcome",
+        "Collected": "protocol.round_outcome",
+        "CollectedReport": "protocol.round_outcome",
+        "CollectedRoster": "protocol.round_outcome",
+        "Evidence": "protocol.round_outcome",
+        "Terms": "protocol.round_parameters",
+        "collected": "protocol.round_outcome",
+        "evidence_of": "protocol.round_outcome",
     },
     "engines.processes.event_pipe": {
         "PATIENT": "engines.processes.event_pipe:DELAYED",
@@ -291,6 +295,60 @@ DEFINITIONS: dict[str, dict[str, str]] = {
 """Definitions that left a module: for each module, by its new path, their names and new modules, with ``:NAME`` if the
 name is new too."""
 
+RENAMED = {
+    "Address": "Where",
+    "Adversary": "Party",
+    "Aggregator": "Averager",
+    "AggregatorState": "State",
+    "CentralRelease": "Play",
+    "CollectorState": "State",
+    "ConformanceVerdict": "Verdict",
+    "ConnectionLimit": "Turns",
+    "ContributorState": "State",
+    "EngineResult": "Played",
+    "Event": "Fact",
+    "EventPipe": "FactPipe",
+    "ExchangePhase": "Exchanging",
+    "FaultWatcher": "Watcher",
+    "FileState": "State",
+    "HostWatcher": "Watcher",
+    "JoinPhase": "Joining",
+    "LocalRound": "Study",
+    "MachineLimits": "Limits",
+    "MemoryStore": "Disk",
+    "OtherClusters": "Strangers",
+    "PeerDiscovery": "Gathering",
+    "PeerRandomness": "PeerCoins",
+    "PeerRecords": "Census",
+    "PeerSetup": "Party",
+    "PeerState": "State",
+    "PhaseSeconds": "Deadlines",
+    "ProcessOutput": "Heard",
+    "ProgressLine": "Watcher",
+    "ReadyRecords": "Closing",
+    "ReportContent": "Content",
+    "ReportPhase": "Reporting",
+    "RosterComparison": "Comparing",
+    "RosterParameters": "Terms",
+    "RoundParameters": "Terms",
+    "RoundResult": "Played",
+    "SavedRun": "KeptRun",
+    "ScenarioResult": "Verdict",
+    "ScenarioRun": "Play",
+    "ShardContent": "Content",
+    "ShardLimits": "Limits",
+    "StateMachine": "Machine",
+    "TrafficCount": "Traffic",
+    "UserTable": "OwnTable",
+    "Verification": "Verdict",
+    "arrange": "tell",
+    "draw_rare_events": "tosses",
+    "occupancy_distribution": "occupancy_law",
+    "parse_adversary": "parse_party",
+    "renaming_field": "naming",
+}
+"""New name of a class or function: its old name. Every module that has the new name also gives the old one."""
+
 REPLACED = {
     "protocol.gossip": "protocol.gossip.record_set",
     "protocol.peer": "protocol.peer.peer",
@@ -309,7 +367,7 @@ class _OldPaths(MetaPathFinder, Loader):
         short = name.removeprefix(f"{PACKAGE}.")
         if short in MODULES:
             return ModuleSpec(name, self)
-        if short not in DEFINITIONS and short not in REPLACED:
+        if short == name:  # of another package
             return None
         spec = PathFinder.find_spec(name, path, target)
         if spec is not None and spec.loader is not None:
@@ -343,7 +401,7 @@ class _OldPaths(MetaPathFinder, Loader):
 
 
 class _WithOldNames(Loader):
-    """Loads a module, and lets it also give the definitions that have left it."""
+    """Loads a module, and lets it also give old names and the definitions that have left it."""
 
     def __init__(self, loader: Any) -> None:
         self._loader = loader
@@ -372,7 +430,15 @@ class _WithOldNames(Loader):
             raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
 
         self._loader.exec_module(module)
-        module.__dict__.setdefault("__getattr__", find)
+        names = vars(module)
+        if short in DEFINITIONS or short in REPLACED:
+            names.setdefault("__getattr__", find)
+        # Two classes can have had one name. The module's own class goes before an imported one.
+        renamed = sorted(names.keys() & RENAMED.keys())
+        for new in sorted(renamed, key=lambda new: getattr(names[new], "__module__", None) != module.__name__):
+            names.setdefault(RENAMED[new], names[new])
+            if new in names.get("__all__", ()):
+                names["__all__"] = [*names["__all__"], RENAMED[new]]
 
 
 class _OldPathsInMovedPackages(MetaPathFinder):

@@ -1,4 +1,4 @@
-"""All exceptions that the package raises.
+"""All exceptions that the package raises, and the range checks of parameters.
 
 LabelDPError
   ConfigurationError         impossible parameters; raised before anything runs
@@ -21,6 +21,7 @@ LabelDPError
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
@@ -60,10 +61,6 @@ def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
         if word is None:
             raise
         raise ConfigurationError(str(exc).removeprefix(f"{exc.field}: "), field=word) from exc
-
-
-naming = renaming_field
-"""Name of ``renaming_field`` in version 0.1."""
 
 
 class PrivacyError(LabelDPError):
@@ -132,3 +129,36 @@ class PeerUnreachable(TransportError):
 
 class DeadlineExceeded(TransportError):
     """No answer in time."""
+
+
+def check_number(
+    value: float,
+    field: str,
+    *,
+    least: float | None = None,
+    above: float | None = None,
+    most: float | None = None,
+    below: float | None = None,
+) -> float:
+    """Returns a finite number within the given limits. NaN and bools are refused."""
+    if (
+        isinstance(value, bool)
+        or not math.isfinite(value)
+        or (least is not None and value < least)
+        or (above is not None and value <= above)
+        or (most is not None and value > most)
+        or (below is not None and value >= below)
+    ):
+        limits = {"at least": least, "above": above, "at most": most, "below": below}
+        given = [f"{words} {limit:g}" for words, limit in limits.items() if limit is not None]
+        allowed = " and ".join(given) if len(given) == 2 else f"a finite number {given[0]}"
+        raise ConfigurationError(f"{value} given; {allowed} is possible", field=field)
+    return float(value)
+
+
+def check_integer(value: int, field: str, *, least: int, most: int | None = None) -> int:
+    """Returns an integer within the given limits. Bools are refused."""
+    if isinstance(value, bool) or not isinstance(value, int) or value < least or (most is not None and value > most):
+        allowed = f"of at least {least}" if most is None else f"from {least} to {most}"
+        raise ConfigurationError(f"{value} given; an integer {allowed} is possible", field=field)
+    return value

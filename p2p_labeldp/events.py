@@ -68,10 +68,6 @@ class Event(msgspec.Struct, frozen=True, kw_only=True, tag_field="fact", tag="Fa
     at: float = 0.0
 
 
-Fact = Event
-"""Name of ``Event`` in version 0.1."""
-
-
 class Listening(Event, frozen=True, tag=True):
     """The peer accepts connections. It does not know the round yet."""
 

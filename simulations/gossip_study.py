@@ -46,19 +46,20 @@ from itertools import chain
 import numpy as np
 
 import p2p_labeldp
-from frame import Study as Frame
+from frame import LocalRound as Frame
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.fault_simulation.faults import Loss
 from p2p_labeldp.engines.fault_simulation.faulty_network import FaultyNetwork
-from p2p_labeldp.engines.interface import Study, of_study
+from p2p_labeldp.engines.interface import LocalRound, of_study
 from p2p_labeldp.engines.virtual import cast
 from p2p_labeldp.events import Event, Exchanged
-from p2p_labeldp.network.round_parameters import Terms
-from p2p_labeldp.protocol.effects import Address, Effect
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.effects import Effect
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import AnyMessage
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 SEEDS = range(50, 54)
 ROUND_SECONDS = 8.0
@@ -206,7 +207,7 @@ class World:
         )
 
 
-def _study(cell: Cell, everybody: int, seed: int) -> Study:
+def _study(cell: Cell, everybody: int, seed: int) -> LocalRound:
     """Returns the round with all peers that ever start. Each cluster is a point on a line."""
     clusters = np.arange(everybody) % cell.clusters
     centres = np.array([[100.0 * i, 0.0] for i in range(cell.clusters)])
@@ -215,8 +216,8 @@ def _study(cell: Cell, everybody: int, seed: int) -> Study:
     )
     far = 10.0 * LIMIT_ROUNDS * ROUND_SECONDS
     neighbours = topology.neighbours("random_regular", cell.peers, degree=CONTACTS, seed=seed)
-    return Study(
-        terms=Terms(
+    return LocalRound(
+        terms=RoundParameters(
             classes=("no", "yes"),
             clustering=clustering.to_payload(),
             target_epsilon=None,

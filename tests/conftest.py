@@ -11,10 +11,10 @@ from hypothesis import HealthCheck, settings
 
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.interface import Study
+from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.network import event_loop as loops
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 # How long an example takes, or to make one, says how busy the machine is; counts of examples bound the time of a test.
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -90,8 +90,8 @@ def make_study(*, seed=0, sizes=SIZES, labels=None, topology_seed=None, degree=4
     if "target_epsilon" in terms:
         values["flip_probability"] = None
     graph = topology.neighbours("random_regular", len(features), degree=degree, seed=topology_seed or seed)
-    return Study(
-        terms=Terms(**{**values, **terms}),
+    return LocalRound(
+        terms=RoundParameters(**{**values, **terms}),
         features=features,
         labels=_labels(features[:, 1], noise, len(terms.get("classes", "ab")))
         if labels is None

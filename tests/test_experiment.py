@@ -256,7 +256,7 @@ def played_in_memory(drop=()):
         for fact in played.facts:
             on_fact(fact)
         kept = [fact for fact in played.facts if not (isinstance(fact, Ended) and fact.peer in drop)]
-        return virtual.Played(facts=kept, collected=played.collected, messages=played.messages, bytes=12345)
+        return virtual.EngineResult(facts=kept, collected=played.collected, messages=played.messages, bytes=12345)
 
     return play
 

@@ -4,8 +4,7 @@ import math
 
 import pytest
 
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.ranges import check_integer, check_number
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 
 
 @pytest.mark.parametrize("value", [0.0, -1.0, 1.5, math.nan, math.inf, True])

@@ -22,7 +22,7 @@ ranges             checks of numbers given to an audit
 from __future__ import annotations
 
 from p2p_labeldp.auditing.audit import Audit
-from p2p_labeldp.auditing.conformance import Conformance, ConformanceVerdict, Verdict
+from p2p_labeldp.auditing.conformance import Conformance, ConformanceVerdict
 from p2p_labeldp.auditing.lower_bound import LowerBound
 from p2p_labeldp.auditing.mechanism import Mechanism, measured_epsilon
 from p2p_labeldp.auditing.observations import OnesSample, Rounds
@@ -36,7 +36,6 @@ __all__ = [
     "Mechanism",
     "OnesSample",
     "Rounds",
-    "Verdict",
     "measured_epsilon",
     "rounds_of_facts",
 ]

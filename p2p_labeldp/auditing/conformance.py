@@ -61,10 +61,6 @@ class ConformanceVerdict(StrEnum):
     FAIL = "fail"
 
 
-Verdict = ConformanceVerdict
-"""Name of ``ConformanceVerdict`` in version 0.1."""
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Conformance:
     """P-values of the tests that could run, and the verdict.

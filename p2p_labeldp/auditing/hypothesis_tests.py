@@ -299,7 +299,3 @@ def _check_common_reports(found: Findings, part: Rounds, f: float) -> None:
         both = min(1.0, float(law @ (np.arange(size + 1) / size) ** 2))
         events = (part.reports == target).reshape(-1, part.clusters * size)
         found.add("shared_coins", shared_randomness.common_events(events, both))
-
-
-occupancy_law = occupancy_distribution
-"""Name of ``occupancy_distribution`` in version 0.1."""

@@ -15,7 +15,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan
-    from p2p_labeldp.deployment.shard import Content
+    from p2p_labeldp.deployment.shard import ShardContent
 
 HELP = """Write Docker Compose or Kubernetes files for one round.
 
@@ -188,14 +188,14 @@ def _plan(
         )
 
 
-def _example(directory: str, index: int) -> Content:
+def _example(directory: str, index: int) -> ShardContent:
     import msgspec
 
-    from p2p_labeldp.deployment.shard import Content
+    from p2p_labeldp.deployment.shard import ShardContent
 
     file = Path(directory) / f"{index}.json"
     try:
-        return msgspec.json.decode(file.read_bytes(), type=Content)
+        return msgspec.json.decode(file.read_bytes(), type=ShardContent)
     except OSError as exc:
         raise ConfigurationError(f"{str(file)!r} can't be read: {exc.strerror}", field="--examples") from exc
     except msgspec.DecodeError:

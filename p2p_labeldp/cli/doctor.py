@@ -11,7 +11,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.processes.capacity import Capacity
-    from p2p_labeldp.engines.processes.machine_limits import Limits
+    from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 
 HELP = """Show how many peers this machine can run.
 
@@ -81,7 +81,7 @@ def _study(file: str, state: str | None, *, as_json: bool) -> int:
     return 0 if all(ok for _, ok, _ in found) else NOT_ENOUGH
 
 
-def _lines(found: Limits, fits: Capacity) -> list[str]:
+def _lines(found: MachineLimits, fits: Capacity) -> list[str]:
     from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 
     def peers(resource: str) -> str:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.errors import ConfigurationError, naming
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Look
@@ -66,7 +66,7 @@ def command(
         decimal=decimal,
         encoding=encoding,
     )
-    with naming({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"reading {file}"):
+    with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"reading {file}"):
         found = user_tables.look(file, label=label, choices=choices)
         continued = None
         if (label := found.label) is not None:

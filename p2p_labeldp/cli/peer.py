@@ -27,7 +27,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.events import Ended, Event
     from p2p_labeldp.labels import Example, LabelSpace
-    from p2p_labeldp.network.peer_setup import Party
+    from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.network.tls import Tls
 
@@ -131,12 +131,12 @@ def command(
     from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.cli.output import peer_ending
     from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.errors import check_number
     from p2p_labeldp.network import store
-    from p2p_labeldp.network.peer_setup import Party
+    from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret
-    from p2p_labeldp.ranges import check_number
 
     if label_budget is not None:
         check_number(label_budget, "--label-budget", above=0)
@@ -169,7 +169,7 @@ def command(
         another_roster=another_roster,
         label_budget=label_budget,
     )
-    party = Party(
+    party = PeerSetup(
         keys=keys,
         coins=coins,
         example=held,
@@ -209,7 +209,7 @@ def command(
 
 
 def take_part(
-    parties: Sequence[Party],
+    parties: Sequence[PeerSetup],
     *,
     tell: Callable[[Event], None],
     ended: Callable[[Ended], None],

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.errors import ConfigurationError, naming
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import NewRows
@@ -56,7 +56,7 @@ def command(
         raise ConfigurationError(f"{decimal!r} given; . or , is possible", field="--decimal")
     model = saved_model.load(directory)
     choices = user_tables.Choices(sheet=sheet, separator=data_source.separator_of(separator), encoding=encoding)
-    with naming({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):
+    with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):
         rows = user_tables.read(file, choices=choices)
         found = model.reading.apply(rows, decimal=decimal)
         text = scored(rows, found, model)

@@ -14,7 +14,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.shard import Member, Shard
-    from p2p_labeldp.network.peer_setup import Party
+    from p2p_labeldp.network.peer_setup import PeerSetup
 
 HELP = """Run several peers of one round in one process.
 
@@ -57,7 +57,7 @@ def command(
     place = None if operator is None else parse_place(operator, field="--operator")
     tls = tls_of(tls_certificate, tls_key, tls_authority)
     raise_descriptor_limit()
-    parties: list[Party] = []
+    parties: list[PeerSetup] = []
     try:
         for member in shard.peers:
             parties.append(_party(shard, member, Path(state), bind=bind_of(bind)))
@@ -81,7 +81,7 @@ def command(
                 party.store.close()
 
 
-def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Party:
+def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> PeerSetup:
     import time
 
     from p2p_labeldp.cli.options.peer_address import address_of
@@ -89,7 +89,7 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pa
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.labels import Example, LabelSpace
     from p2p_labeldp.network import store
-    from p2p_labeldp.network.peer_setup import Party
+    from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret
 
@@ -112,7 +112,7 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pa
         state.mkdir(parents=True, exist_ok=True)
     except OSError as exc:
         raise ConfigurationError(f"{str(state)!r} can't be written to: {exc.strerror}", field="--state") from exc
-    return Party(
+    return PeerSetup(
         keys=keys,
         coins=coins,
         example=Example(

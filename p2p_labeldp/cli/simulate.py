@@ -9,7 +9,7 @@ import typer
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from p2p_labeldp.engines.fault_simulation.scenario import Verdict
+    from p2p_labeldp.engines.fault_simulation.scenario import ScenarioResult
     from p2p_labeldp.engines.fault_simulation.search import Failure, Summary
 
 HELP = """Simulate rounds with injected faults.
@@ -102,7 +102,7 @@ def _places(text: str) -> list[int]:
         raise ConfigurationError(f"{text!r} given; numbers separated by commas are needed", field="--only") from None
 
 
-def _told(verdict: Verdict, failure: Failure | None) -> list[str]:
+def _told(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
     lines = [
         f"seed        {verdict.seed}: {verdict.peers} peers in {verdict.clusters} clusters",
         f"trace       {verdict.trace_hash}",

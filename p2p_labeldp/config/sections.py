@@ -220,10 +220,6 @@ class PhaseSeconds(Section, frozen=True, kw_only=True):
     """Time in which peers send their reports, each at a random moment. Default: chosen from the number of peers."""
 
 
-Deadlines = PhaseSeconds
-"""Name of ``PhaseSeconds`` in version 0.1."""
-
-
 class Exchange(Section, frozen=True, kw_only=True):
     """How peers exchange flipped labels."""
 

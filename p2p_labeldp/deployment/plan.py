@@ -13,7 +13,7 @@ from ipaddress import IPv4Network
 from p2p_labeldp import config, experiment
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.deployment.shard import Content, Member, Shard, ShardLimits
+from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import secure
@@ -138,7 +138,7 @@ def make(
     peers: int,
     hosts: Sequence[str],
     learner: str,
-    examples: Sequence[Content] | None,
+    examples: Sequence[ShardContent] | None,
     settings: Sequence[str],
     cores: float,
 ) -> Plan:
@@ -167,7 +167,7 @@ def make(
         )
     if examples is None:
         examples = [
-            Content(features=row.tolist(), label=terms.classes[int(label)])
+            ShardContent(features=row.tolist(), label=terms.classes[int(label)])
             for row, label in zip(study.features, study.labels, strict=True)
         ]
     _check_examples(examples, classes=terms.classes, dimension=study.features.shape[1])
@@ -219,7 +219,7 @@ def _id(key: str) -> bytes:
     return Keys(Secret(bytes.fromhex(key)).identity()).peer_id
 
 
-def _check_examples(examples: Sequence[Content], *, classes: Sequence[str], dimension: int) -> None:
+def _check_examples(examples: Sequence[ShardContent], *, classes: Sequence[str], dimension: int) -> None:
     for i, example in enumerate(examples):
         if example.label not in classes:  # the message names the file, never the label
             raise ConfigurationError(f"the label in {i}.json is not one of {', '.join(classes)}", field="--examples")

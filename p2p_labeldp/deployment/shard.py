@@ -19,10 +19,7 @@ class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     minimum_size: int = 3
 
 
-Limits = ShardLimits  # its earlier name
-
-
-class Content(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """An example, as in the example file of ``peer``."""
 
     features: list[float]
@@ -34,7 +31,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
 
     key: str
     port: int
-    example: Content
+    example: ShardContent
     contacts: list[str] = []
     label_id: str = "label"
 

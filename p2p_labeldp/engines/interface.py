@@ -16,19 +16,19 @@ import numpy.typing as npt
 from msgspec import Meta
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.events import Fact
+from p2p_labeldp.events import Event
 from p2p_labeldp.labels import Example, LabelSpace
-from p2p_labeldp.network.peer_setup import Party
-from p2p_labeldp.network.round_outcome import Collected
-from p2p_labeldp.network.round_parameters import Terms
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.round_outcome import Collected
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Replay, Secret
 
 
-def of_study(spec: PeerSpec, keys: KeyRing, *, bind: str | None = None) -> Party:
-    """Returns the setup of a peer of a local run. ``bind`` as in ``Party``."""
-    return Party(
+def of_study(spec: PeerSpec, keys: KeyRing, *, bind: str | None = None) -> PeerSetup:
+    """Returns the setup of a peer of a local run. ``bind`` as in ``PeerSetup``."""
+    return PeerSetup(
         keys=keys,
         coins=spec.coins(),
         example=Example(features=spec.features, label=spec.label, label_id=str(spec.ordinal)),
@@ -45,7 +45,7 @@ def of_study(spec: PeerSpec, keys: KeyRing, *, bind: str | None = None) -> Party
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Study:
+class LocalRound:
     """A local run: one round with all its peers.
 
     Args:
@@ -59,7 +59,7 @@ class Study:
         policy: Limits of every peer. Default: those of ``Policy``.
     """
 
-    terms: Terms
+    terms: RoundParameters
     features: npt.NDArray[np.float64]
     labels: npt.NDArray[np.integer]
     neighbours: list[list[int]]
@@ -70,9 +70,6 @@ class Study:
 
     def __len__(self) -> int:
         return len(self.labels)
-
-
-Where = Address  # its former name
 
 
 class PeerSpec(msgspec.Struct, frozen=True, kw_only=True):
@@ -107,13 +104,13 @@ def coins_of(seed: int | None, ordinal: int, secret: bytes | None) -> Replay | S
     return Replay(seed, ordinal)
 
 
-def draw_secrets(study: Study) -> list[bytes | None]:
+def draw_secrets(study: LocalRound) -> list[bytes | None]:
     """Draws a new secret for each peer. With a seed, peers have none."""
     return [os.urandom(32) if study.seed is None else None for _ in range(len(study))]
 
 
 def peer_specs(
-    study: Study,
+    study: LocalRound,
     *,
     secrets: list[bytes | None],
     ids: list[bytes],
@@ -141,7 +138,7 @@ def peer_specs(
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Played:
+class EngineResult:
     """Result of a local run.
 
     Args:
@@ -152,7 +149,7 @@ class Played:
         seconds: Length of each phase.
     """
 
-    facts: list[Fact]
+    facts: list[Event]
     collected: Collected
     messages: int | None = None
     bytes: int | None = None

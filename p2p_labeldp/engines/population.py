@@ -19,7 +19,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Fact, Outcome
+from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Event, Outcome
 from p2p_labeldp.mechanisms import randomized_response, resampling
 from p2p_labeldp.randomness import FLIP_WORD, MATE_WORD
 
@@ -47,7 +47,7 @@ class Round:
     mates: npt.NDArray[np.int64]
     reports: npt.NDArray[np.uint8]
 
-    def facts(self) -> Iterator[Fact]:
+    def facts(self) -> Iterator[Event]:
         """Returns a label request, its answer, an accepted report and an outcome for each peer, all at time 0."""
         columns = zip(self.mates.tolist(), self.clusters.tolist(), self.reports.tolist(), strict=True)
         for peer, (mate, cluster, label) in enumerate(columns):

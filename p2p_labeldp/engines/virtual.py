@@ -25,16 +25,24 @@ import msgspec
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.engines.interface import PeerSpec, Played, Study, coins_of, draw_secrets, of_study, peer_specs
+from p2p_labeldp.engines.interface import (
+    EngineResult,
+    LocalRound,
+    PeerSpec,
+    coins_of,
+    draw_secrets,
+    of_study,
+    peer_specs,
+)
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
-from p2p_labeldp.events import Fact
-from p2p_labeldp.network.round_outcome import collected
+from p2p_labeldp.events import Event
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist, Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, AnyMessage, GetManifest, ManifestReply, Message
+from p2p_labeldp.protocol.round_outcome import collected
 from p2p_labeldp.protocol.stored_events import encode, exported
 from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import Stream
@@ -100,7 +108,7 @@ class Killed(Exception):
 class _Node:
     __slots__ = ("armed", "machine", "peer_id", "store")
 
-    def __init__(self, machine: Machine, peer_id: bytes, store: Callable[[Fact], None] | None) -> None:
+    def __init__(self, machine: Machine, peer_id: bytes, store: Callable[[Event], None] | None) -> None:
         self.machine = machine
         self.peer_id = peer_id
         self.store = store
@@ -117,7 +125,7 @@ class VirtualNetwork:
 
     def __init__(self, *, rng: random.Random, latency: tuple[float, float] = DEFAULT_LATENCY) -> None:
         self.now = 0.0
-        self.facts: list[Fact] = []
+        self.facts: list[Event] = []
         self.messages = 0
         self._rng = rng
         self._least, self._spread = latency[0], latency[1] - latency[0]
@@ -130,7 +138,7 @@ class VirtualNetwork:
         """Calls ``action(*given)`` at the virtual time ``when``."""
         heapq.heappush(self._heap, (when, next(self._count), action, given))
 
-    def add(self, machine: Machine, address: Address, *, store: Callable[[Fact], None] | None = None) -> None:
+    def add(self, machine: Machine, address: Address, *, store: Callable[[Event], None] | None = None) -> None:
         """Adds a state machine and starts it now.
 
         Args:
@@ -168,7 +176,7 @@ class VirtualNetwork:
     def _trace_delivery(self, to: bytes, message: Message) -> None:
         self._trace.update(_time(self.now) + to + type(message).__name__.encode())
 
-    def _state(self, fact: Fact) -> None:
+    def _state(self, fact: Event) -> None:
         public = exported(fact)
         if public is not None:
             self._trace.update(encode(public))
@@ -272,7 +280,7 @@ class Cast:
     stranger: KeyRing
 
 
-def cast(study: Study) -> Cast:
+def cast(study: LocalRound) -> Cast:
     """Creates keys and addresses for a local run. They are the same in any process."""
     learner_keys, round_keys = transparent_keys(b"learner"), transparent_keys(b"round")
     manifest = study.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
@@ -322,7 +330,7 @@ def _without_garbage_collection() -> Iterator[None]:
             gc.enable()
 
 
-def play(study: Study, *, latency: tuple[float, float] = DEFAULT_LATENCY) -> Played:
+def play(study: LocalRound, *, latency: tuple[float, float] = DEFAULT_LATENCY) -> EngineResult:
     """Runs one round on an in-memory network without faults."""
     rng = random.Random(randomness.study_word(study.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
     network = VirtualNetwork(rng=rng, latency=latency)
@@ -341,7 +349,7 @@ def play(study: Study, *, latency: tuple[float, float] = DEFAULT_LATENCY) -> Pla
     with _without_garbage_collection():
         network.run(until=end + 1.0)
     d = study.terms.deadlines
-    return Played(
+    return EngineResult(
         facts=network.facts,
         collected=collected(collector),
         messages=network.messages,

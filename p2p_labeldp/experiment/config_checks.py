@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
-from p2p_labeldp.data.user_tables import OwnTable
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.results import central_mechanisms as central
@@ -48,7 +48,7 @@ def supported(config: Config, engine: str) -> None:
             )
 
 
-def shareable(config: Config, own: OwnTable | None, seed: int | None) -> None:
+def shareable(config: Config, own: UserTable | None, seed: int | None) -> None:
     """Refuses to save a user's labels unchanged in a run without a seed, whose files may be shared."""
     if own is not None and seed is None and config.mechanism.kind == "none":
         raise ConfigurationError(

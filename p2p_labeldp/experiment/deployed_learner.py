@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.events import Accepted, Fact, Outcome, SumEnded, Traffic
+from p2p_labeldp.events import Accepted, Event, Outcome, SumEnded, Traffic
 from p2p_labeldp.experiment import preparation as preparing
 from p2p_labeldp.experiment import run_round as playing
 from p2p_labeldp.experiment import training as learning
@@ -25,7 +25,7 @@ from p2p_labeldp.results.statement import Basis, Engine
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import Proposal
-    from p2p_labeldp.network.peers import Watcher
+    from p2p_labeldp.network.peers import HostWatcher
     from p2p_labeldp.network.tls import Tls
 
 
@@ -40,9 +40,9 @@ def learn_from_peers(
     store: Store | None = None,
     proposal: Proposal | None = None,
     operator: tuple[str, int] | None = None,
-    on_fact: Callable[[Fact], None] | None = None,
+    on_fact: Callable[[Event], None] | None = None,
     progress: Progress | None = None,
-    watcher: Watcher | None = None,
+    watcher: HostWatcher | None = None,
     bind: str | None = None,
     tls: Tls | None = None,
 ) -> Run:
@@ -80,9 +80,9 @@ def learn_from_peers(
     taken_up = learner_process.in_a_round(store)
     if proposal is not None and not taken_up:
         opened_at = learner_process.check_proposal(proposal, terms=terms, keys=keys).opened  # before it listens
-    heard: list[Fact] = []
+    heard: list[Event] = []
 
-    def hear(fact: Fact) -> None:
+    def hear(fact: Event) -> None:
         heard.append(fact)
         told.happened(fact)
         if on_fact is not None:

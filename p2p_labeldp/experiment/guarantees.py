@@ -9,7 +9,7 @@ from p2p_labeldp.events import Counted
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
-from p2p_labeldp.network.round_outcome import CollectedRoster
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, feature_sums, masked_rounds, round_guarantees
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 

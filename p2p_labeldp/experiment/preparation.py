@@ -16,24 +16,24 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
-from p2p_labeldp.config import Config, Data, Deadlines
+from p2p_labeldp.config import Config, Data, PhaseSeconds
 from p2p_labeldp.data import clustering, datasets, topology
 from p2p_labeldp.data import user_tables as owndata
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.data.user_tables import Choices, OwnTable, TableReading
+from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable
 from p2p_labeldp.engines import phase_lengths as pace
-from p2p_labeldp.engines.interface import Study
+from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks as possible
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.results import central_mechanisms as central
 from p2p_labeldp.results import feature_sums
 
@@ -68,7 +68,7 @@ class Prepared:
     split: Split
     clusters: npt.NDArray[np.int64]
     sizes: npt.NDArray[np.int64]
-    study: Study
+    study: LocalRound
     pace: Pace
     seconds: float
     mechanism: LabelMechanism | MaskedFeatureSums | None
@@ -77,7 +77,7 @@ class Prepared:
     reading: TableReading | None = None
 
     @property
-    def deployed_terms(self) -> Terms:
+    def deployed_terms(self) -> RoundParameters:
         """The terms of the same round between peers of different owners, whose number is unknown."""
         quorum, masking = self.config.exchange.quorum or 0, self.study.terms.masking
         if masking is not None:  # the rows of the public data say nothing about the number of peers
@@ -91,7 +91,7 @@ def prepare(
     *,
     engine: str,
     seed: int | None,
-    table: OwnTable | None = None,
+    table: UserTable | None = None,
     data_directory: str | None = None,
     public_seed: int = PUBLIC_SEED,
     clustered: Clustered | None = None,
@@ -147,8 +147,8 @@ def prepare(
     masking, pairs = _masking(mechanism, sizes, engine) if isinstance(mechanism, MaskedCounts) else (None, 0)
     chosen = pace.configured(config, peers=peers, engine=engine, clusters=fitted.count, pairs=pairs)
     key = config.policy.enrolment_key
-    study = Study(
-        terms=Terms(
+    study = LocalRound(
+        terms=RoundParameters(
             classes=split.label_space.classes,
             clustering=fitted.to_payload(),
             target_epsilon=config.mechanism.target_epsilon,
@@ -167,7 +167,7 @@ def prepare(
         neighbours=_neighbours(config, engine, peers, public_seed),
         seed=seed,
         peers_per_process=config.network.peers_per_process,
-        slow_down=config.exchange.deadlines == Deadlines(),  # a length that is given is kept
+        slow_down=config.exchange.deadlines == PhaseSeconds(),  # a length that is given is kept
         policy=Policy(
             epsilon=config.policy.epsilon,
             local_epsilon=config.policy.local_epsilon,
@@ -205,7 +205,7 @@ def _masking(mechanism: MaskedCounts, sizes: npt.NDArray[np.int64], engine: str)
 
 
 @lru_cache(maxsize=4)
-def _read(data: Data, version: tuple[int, int]) -> OwnTable:
+def _read(data: Data, version: tuple[int, int]) -> UserTable:
     """Reads a table. ``version`` is part of the cache's key, so that a changed file is read again."""
     assert data.csv is not None
     assert data.label is not None
@@ -222,7 +222,7 @@ def _read(data: Data, version: tuple[int, int]) -> OwnTable:
     return owndata.load(data.csv, label=data.label, choices=choices)
 
 
-def own_table(config: Config) -> OwnTable | None:
+def own_table(config: Config) -> UserTable | None:
     """The table that a configuration names, read once; None if it names a data set."""
     data = config.data
     if data.csv is None:
@@ -235,7 +235,7 @@ def own_table(config: Config) -> OwnTable | None:
     return _read(msgspec.structs.replace(data, test_share=0.5, peers=None), version)
 
 
-def split_of(config: Config, *, seed: int, table: OwnTable | None = None, data_directory: str | None = None) -> Split:
+def split_of(config: Config, *, seed: int, table: UserTable | None = None, data_directory: str | None = None) -> Split:
     """Splits the configured data, or a table, into training and held-out rows."""
     own, share, peers = table or own_table(config), config.data.test_share, config.data.peers
     if own is not None:

@@ -18,15 +18,15 @@ import numpy.typing as npt
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import population, virtual
-from p2p_labeldp.engines.interface import Played as EngineResult
+from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
-from p2p_labeldp.events import Committed, Counted, Ended, Fact, Outcome, Reason
+from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
-from p2p_labeldp.network.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.protocol.roster import plan_for, plan_together
+from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.results import central_mechanisms as central
 from p2p_labeldp.results import feature_sums
 from p2p_labeldp.results import round_guarantees as promise
@@ -41,7 +41,7 @@ class Progress(Protocol):
         """The round begins."""
         ...
 
-    def happened(self, fact: Fact) -> None:
+    def happened(self, fact: Event) -> None:
         """An event arrived. Only the engine with processes passes events on during the round."""
         ...
 
@@ -54,15 +54,15 @@ class Silence:
     """Ignores all progress."""
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None: ...
-    def happened(self, fact: Fact) -> None: ...
+    def happened(self, fact: Event) -> None: ...
     def learning(self) -> None: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Played:
+class RoundResult:
     """Result of a round on any engine."""
 
-    facts: Iterable[Fact]
+    facts: Iterable[Event]
     outcomes: dict[str, int]
     rosters: list[CollectedRoster]
     noisy: Noisy
@@ -75,15 +75,15 @@ class Played:
     counted: Sequence[Counted] = ()
 
 
-def play(prepared: Prepared, progress: Progress) -> Played:
+def play(prepared: Prepared, progress: Progress) -> RoundResult:
     """Runs the round on the chosen engine."""
     return _population(prepared) if prepared.engine == "population" else _peers(prepared, progress)
 
 
-def _peers(prepared: Prepared, progress: Progress) -> Played:
+def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
     """The round by peers that talk to each other."""
     played = virtual.play(prepared.study) if prepared.engine == "virtual" else _processes(prepared, progress)
-    return Played(
+    return RoundResult(
         facts=played.facts,
         outcomes=count_outcomes(played.facts, len(prepared.study)),
         rosters=list(played.collected.rosters),
@@ -105,7 +105,7 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
     """
     accounting = threading.Thread(target=_account_for_plans, args=(prepared,), daemon=True)
 
-    def happened(fact: Fact) -> None:
+    def happened(fact: Event) -> None:
         if isinstance(fact, Committed) and accounting.ident is None and prepared.mechanism is None:
             accounting.start()
         progress.happened(fact)
@@ -126,7 +126,7 @@ def _account_for_plans(prepared: Prepared) -> None:
     promise.of_views(rosters, promise.of_clusters(rosters, config, len(terms.classes)), config, len(terms.classes))
 
 
-def basis_of(prepared: Prepared, played: Played) -> Basis:
+def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
     """Returns the data that the round's statement needs."""
     return Basis(
         engine=Engine(prepared.engine),
@@ -162,7 +162,7 @@ def _launcher() -> Any:
     return import_module("p2p_labeldp.engines.processes.launcher")
 
 
-def _population(prepared: Prepared) -> Played:
+def _population(prepared: Prepared) -> RoundResult:
     """The round as arrays. A cluster below the minimum abstains, as its peers would on a network."""
     if prepared.mechanism is not None:
         return _central(prepared, prepared.mechanism)
@@ -189,7 +189,7 @@ def _population(prepared: Prepared) -> Played:
     taking_part = (prepared.sizes >= terms.minimum_size)[prepared.clusters]
     reporters = np.flatnonzero(taking_part)
     counts = {Outcome.REPORTED.value: len(reporters), Outcome.ABSTAINED.value: len(taking_part) - len(reporters)}
-    return Played(
+    return RoundResult(
         facts=_PopulationFacts(played=played, taking_part=taking_part),
         outcomes={name: count for name, count in counts.items() if count},
         rosters=rosters,
@@ -204,7 +204,7 @@ def _population(prepared: Prepared) -> Played:
     )
 
 
-def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) -> Played:
+def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) -> RoundResult:
     """Releases all labels at once. No peer abstains, because none waits for another."""
     began, study = time.monotonic(), prepared.study
     if isinstance(mechanism, MaskedFeatureSums):
@@ -212,7 +212,7 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
         played = central.CentralRelease(mechanism=mechanism, clusters=prepared.clusters, labels=labels, targets=None)
     else:
         played = central.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
-    return Played(
+    return RoundResult(
         facts=_CentralFacts(played=played),
         outcomes={Outcome.REPORTED.value: len(study)},
         rosters=[],
@@ -234,9 +234,9 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
 class _CentralFacts:
     """Creates the events while they are read."""
 
-    played: central.Play
+    played: central.CentralRelease
 
-    def __iter__(self) -> Iterator[Fact]:
+    def __iter__(self) -> Iterator[Event]:
         return self.played.facts()
 
 
@@ -247,7 +247,7 @@ class _PopulationFacts:
     played: population.Round
     taking_part: npt.NDArray[np.bool_]
 
-    def __iter__(self) -> Iterator[Fact]:
+    def __iter__(self) -> Iterator[Event]:
         for fact in self.played.facts():
             # A mate is of the same cluster, so both ends of an answer take part or neither does.
             assert isinstance(fact.peer, int)

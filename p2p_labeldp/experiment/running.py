@@ -13,9 +13,9 @@ from typing import Any
 import p2p_labeldp
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.clustering import Clustered
-from p2p_labeldp.data.user_tables import OwnTable, TableReading
+from p2p_labeldp.data.user_tables import TableReading, UserTable
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Exchanged, Fact, Opened
+from p2p_labeldp.events import Event, Exchanged, Opened
 from p2p_labeldp.experiment import preparation as preparing
 from p2p_labeldp.experiment import run_round as playing
 from p2p_labeldp.experiment import training as learning
@@ -59,7 +59,7 @@ class Run:
     """
 
     result: Result
-    facts: Iterable[Fact]
+    facts: Iterable[Event]
     noisy: Noisy
     config: Config
     basis: Basis
@@ -74,7 +74,7 @@ def run(
     engine: str,
     seed: int | None,
     progress: Progress | None = None,
-    table: OwnTable | None = None,
+    table: UserTable | None = None,
     data_directory: str | None = None,
     clustered: Clustered | None = None,
 ) -> Run:
@@ -150,7 +150,7 @@ def run(
 
 
 def accuracy(
-    config: Config, *, seed: int, release: Release | None = None, table: OwnTable | None = None
+    config: Config, *, seed: int, release: Release | None = None, table: UserTable | None = None
 ) -> tuple[Accuracy, list[int]]:
     """Returns the accuracy after a round on the population engine, and the cluster sizes. Computes no guarantee.
 
@@ -182,9 +182,9 @@ class _Shareable:
     learner's own exchanges stay.
     """
 
-    facts: Iterable[Fact]
+    facts: Iterable[Event]
 
-    def __iter__(self) -> Iterator[Fact]:
+    def __iter__(self) -> Iterator[Event]:
         learner: set[str] | None = None
         for fact in self.facts:
             if learner is None and isinstance(fact, Exchanged):  # the only event whose meaning depends on the learner

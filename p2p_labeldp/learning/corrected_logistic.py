@@ -14,9 +14,8 @@ from sklearn.exceptions import ConvergenceWarning
 from sklearn.utils.multiclass import check_classification_targets
 from sklearn.utils.validation import check_is_fitted, validate_data
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.learning.corrected_loss import MAX_ITERATIONS, TOLERANCE, SoftLoss, minimise, scores, soft_targets
-from p2p_labeldp.ranges import check_number
 
 L2 = 1e-3
 

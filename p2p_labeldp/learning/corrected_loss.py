@@ -26,8 +26,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.ranges import check_number
+from p2p_labeldp.errors import ConfigurationError, check_number
 
 Reals = npt.NDArray[np.floating[Any]]
 Labels = npt.NDArray[np.integer[Any]]

@@ -24,9 +24,9 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.errors import check_number
 from p2p_labeldp.learning.dp_sgd import Features, Labels, Weights, check_examples, check_positive, residuals, with_ones
 from p2p_labeldp.mechanisms.noise_grid import NoiseGrid, enlarged
-from p2p_labeldp.ranges import check_number
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

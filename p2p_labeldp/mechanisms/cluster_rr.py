@@ -29,7 +29,7 @@ from typing import Any
 
 import numpy as np
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.mechanisms.interface import Labels, Released, draw_words, members_of
 from p2p_labeldp.mechanisms.log_odds import just_below
@@ -37,7 +37,6 @@ from p2p_labeldp.mechanisms.probability_floor import Distribution, floor_of, flo
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 from p2p_labeldp.mechanisms.redraw import Redraw, check_redraw, redraw_epsilon, redraw_for
 from p2p_labeldp.mechanisms.uniform_rr import check_level
-from p2p_labeldp.ranges import check_number
 
 NOISE_SHARE = 0.5
 """Default share of epsilon that is spent on the distributions."""

@@ -16,7 +16,7 @@ import math
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.ranges import check_number
+from p2p_labeldp.errors import check_number
 
 MIN_EPSILON, MAX_EPSILON = 1e-6, 1e5
 """Range of epsilon in which the mechanisms' constants are tested against 50-digit arithmetic."""
@@ -65,6 +65,3 @@ def draw_rare_events(log_probability: float, count: int, rng: np.random.Generato
         log_probability += 1.0
     occurred[possible[draw_events(math.exp(log_probability), possible.size, rng)]] = True
     return occurred
-
-
-tosses = draw_rare_events  # its former name

@@ -24,7 +24,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
 from p2p_labeldp.mechanisms.log_odds import just_below
@@ -32,7 +32,6 @@ from p2p_labeldp.mechanisms.noise_shares import MAX_SCALE, WORDS_AT_ONCE, polya
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 from p2p_labeldp.mechanisms.uniform_rr import check_level
 from p2p_labeldp.randomness import ShareWords
-from p2p_labeldp.ranges import check_number
 
 LOSS = COLLUDING = 0.05
 """Default shares of a group that may be missing, and that may be malicious."""

@@ -17,10 +17,9 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp import keyed_stream
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.rounded_gaussian import SCALE_BITS, Integers, standard
-from p2p_labeldp.ranges import check_number
+from p2p_labeldp.randomness import keyed_stream
 
 Vector = npt.NDArray[np.float64]
 

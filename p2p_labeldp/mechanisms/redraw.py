@@ -19,11 +19,10 @@ from fractions import Fraction
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.interface import Labels, Words
 from p2p_labeldp.mechanisms.probability_floor import Distribution
 from p2p_labeldp.mechanisms.randomized_response import check_classes
-from p2p_labeldp.ranges import check_number
 
 WORDS = 1 << 64
 

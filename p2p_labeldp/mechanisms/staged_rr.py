@@ -20,13 +20,12 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.cluster_rr import NOISE_SHARE, ClusterRR
 from p2p_labeldp.mechanisms.interface import Labels, Released, draw_words, members_of
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.mechanisms.rr_with_prior import RRWithPrior
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR, check_level
-from p2p_labeldp.ranges import check_number
 
 FIRST_SHARE = 0.5
 """Default share of the members that release their labels in the first of two stages."""

@@ -25,15 +25,15 @@ from p2p_labeldp.errors import (
     RemoteProtocolError,
     TransportError,
 )
-from p2p_labeldp.events import Fact
+from p2p_labeldp.events import Event
 from p2p_labeldp.network.http import HttpClient, HttpServer, Rate
-from p2p_labeldp.network.http.client import Traffic
+from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.http.server import TOTAL_RATE
 from p2p_labeldp.network.tls import Tls
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Observed, Persist, Send
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import GetManifest, ManifestReply, Refusal
 from p2p_labeldp.protocol.stored_events import exported
 
@@ -43,7 +43,7 @@ FIRST_ANSWER_SECONDS = 10.0
 SILENT_SECONDS = 3.0  # without a manifest, until the user is told why
 TIMER_SECONDS = 0.001  # by which a timer can fire early: uvloop rounds to the nearest millisecond
 
-Sink = Callable[[Fact], None]
+Sink = Callable[[Event], None]
 
 _log = logging.getLogger(__name__)
 
@@ -51,7 +51,7 @@ _log = logging.getLogger(__name__)
 class Sender(Protocol):
     """Sends the requests of a host, as ``HttpClient`` does."""
 
-    traffic: Traffic
+    traffic: TrafficCount
 
     async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes: ...
 
@@ -83,7 +83,7 @@ class Host:
         self._client = client
         self._sink = sink
         self._store = store
-        self._machine: Machine | None = None
+        self._machine: StateMachine | None = None
         self._opening = 0.0
         self._alarm: asyncio.TimerHandle | None = None
         self._due: float | None = None  # when it rings
@@ -101,7 +101,7 @@ class Host:
         """Seconds since the round opened, by this process' monotonic clock."""
         return asyncio.get_running_loop().time() - self._opening
 
-    def start(self, machine: Machine, *, elapsed: float) -> None:
+    def start(self, machine: StateMachine, *, elapsed: float) -> None:
         """Starts the state machine in a round that opened ``elapsed`` seconds ago."""
         self._opening = asyncio.get_running_loop().time() - elapsed
         self._machine = machine
@@ -150,7 +150,7 @@ class Host:
         return 0 if self._machine is None else self._machine.records
 
     @property
-    def sent(self) -> Traffic:
+    def sent(self) -> TrafficCount:
         """Requests of the whole process, and their responses."""
         return self._client.traffic
 
@@ -187,7 +187,7 @@ class Host:
         self._received.set()
         return wire.encode(reply)
 
-    async def _carry(self, machine: Machine, send: Send) -> None:
+    async def _carry(self, machine: StateMachine, send: Send) -> None:
         try:
             body = await self._client.post(self._key, send.to, wire.encode(send.message), timeout=send.timeout)
             reply = wire.decode(body)
@@ -233,7 +233,7 @@ class Host:
         if due is not None:  # must not fire early: nothing would be due yet, and the host would wake it in a loop
             self._alarm = asyncio.get_running_loop().call_at(self._opening + due + TIMER_SECONDS, self._wake)
 
-    def _carry_out(self, machine: Machine) -> None:
+    def _carry_out(self, machine: StateMachine) -> None:
         for effect in machine.effects():
             match effect:
                 case Persist(fact):

@@ -18,12 +18,10 @@ from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
-from p2p_labeldp.events import Fact, Traffic
+from p2p_labeldp.events import Event, Traffic
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http import HttpClient, Rate
-from p2p_labeldp.network.peers import Watcher
-from p2p_labeldp.network.round_outcome import Collected, collected, evidence_of
-from p2p_labeldp.network.round_parameters import Terms
+from p2p_labeldp.network.peers import HostWatcher
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.network.tls import Tls
@@ -31,6 +29,8 @@ from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Manifest
+from p2p_labeldp.protocol.round_outcome import Collected, collected, evidence_of
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import Closed, OpenedWith
 from p2p_labeldp.protocol.summing.collector import collector_for
 
@@ -55,12 +55,12 @@ class Proposal:
     begun: Callable[[], None]
 
 
-def _keep_nothing(_fact: Fact) -> None:
+def _keep_nothing(_fact: Event) -> None:
     """Store for a learner without a state file."""
 
 
 async def serve(
-    terms: Callable[[], Awaitable[Terms]],
+    terms: Callable[[], Awaitable[RoundParameters]],
     *,
     keys: Keys,
     host: str,
@@ -71,7 +71,7 @@ async def serve(
     linger: float | None = None,
     store: Store | None = None,
     proposal: Proposal | None = None,
-    watcher: Watcher | None = None,
+    watcher: HostWatcher | None = None,
     bind: str | None = None,
     tls: Tls | None = None,
     retold: Sink = _keep_nothing,
@@ -141,7 +141,7 @@ async def serve(
 
 
 def _collector(
-    terms: Terms, *, keys: Keys, log: list[Fact], store: Sink, proposal: Proposal | None
+    terms: RoundParameters, *, keys: Keys, log: list[Event], store: Sink, proposal: Proposal | None
 ) -> tuple[Collector, float]:
     """Returns the state machine of a new, proposed or unfinished round, and the seconds since the round opened.
 
@@ -182,7 +182,7 @@ def in_a_round(store: Store | None) -> bool:
     return store is not None and _opened(store.facts())[1] is not None
 
 
-def check_proposal(proposal: Proposal, *, terms: Terms, keys: Keys) -> Manifest:
+def check_proposal(proposal: Proposal, *, terms: RoundParameters, keys: Keys) -> Manifest:
     """Checks that this learner can open the proposed round now, and returns its manifest.
 
     Raises:
@@ -213,7 +213,7 @@ def check_proposal(proposal: Proposal, *, terms: Terms, keys: Keys) -> Manifest:
     return manifest
 
 
-def _opened(log: list[Fact]) -> tuple[bytes, bytes | None]:
+def _opened(log: list[Event]) -> tuple[bytes, bytes | None]:
     """Returns the secret of the round's key and the manifest from the log. After the round, the secret is all zeros."""
     for fact in log:
         if isinstance(fact, Closed):
@@ -224,7 +224,7 @@ def _opened(log: list[Fact]) -> tuple[bytes, bytes | None]:
     return b"", None
 
 
-def _check_same(terms: Terms, manifest: Manifest) -> None:
+def _check_same(terms: RoundParameters, manifest: Manifest) -> None:
     """Raises ``ConfigurationError`` if the round in the log has other parameters than ``terms``."""
     given = terms.manifest(round_key=manifest.round_key, opened=manifest.opened)
     given = msgspec.structs.replace(given, nonce=manifest.nonce, quorum=manifest.quorum)  # earlier versions had none
@@ -236,7 +236,7 @@ def _check_same(terms: Terms, manifest: Manifest) -> None:
 
 
 async def serve_until_told(
-    terms: Terms,
+    terms: RoundParameters,
     *,
     stopping: Stopping,
     keys: Keys,
@@ -247,14 +247,14 @@ async def serve_until_told(
     store: Store | None = None,
     proposal: Proposal | None = None,
     operator: tuple[str, int] | None = None,
-    watcher: Watcher | None = None,
+    watcher: HostWatcher | None = None,
     bind: str | None = None,
     tls: Tls | None = None,
     retold: Sink = _keep_nothing,
 ) -> Collected:
     """Runs ``serve`` for a command, with monitoring. After SIGTERM or SIGINT it returns the reports so far."""
 
-    async def at_once() -> Terms:
+    async def at_once() -> RoundParameters:
         return terms
 
     from p2p_labeldp.network.monitoring import operating
@@ -281,7 +281,7 @@ async def serve_until_told(
 class _Watchers:
     """Passes each host to several watchers, some of which can be None."""
 
-    def __init__(self, *watchers: Watcher | None) -> None:
+    def __init__(self, *watchers: HostWatcher | None) -> None:
         self._watchers = watchers
 
     def watch(self, host: Host) -> None:

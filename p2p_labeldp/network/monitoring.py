@@ -14,9 +14,9 @@ from aiohttp import web
 from prometheus_client import CollectorRegistry, Counter, Gauge, generate_latest
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Answered, Ended, Fact, Rejected, Traffic
+from p2p_labeldp.events import Accepted, Answered, Ended, Event, Rejected, Traffic
 from p2p_labeldp.network.host import Host, Sink
-from p2p_labeldp.network.http.client import Traffic as Sent
+from p2p_labeldp.network.http.client import TrafficCount as Sent
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 _UNCOUNTED = (Answered, Ended, Rejected, Accepted, Traffic)  # ``Answered`` is private; the others are counted elsewhere
@@ -42,7 +42,7 @@ class Metrics:
         self._requests = gauge("requests_sent", "Requests sent, and what they were answered.")
         self._bytes = gauge("request_bytes_sent", "Bytes of the bodies of requests sent.")
 
-    def __call__(self, fact: Fact) -> None:
+    def __call__(self, fact: Event) -> None:
         """Counts an event."""
         match fact:
             case Ended():
@@ -134,7 +134,7 @@ async def operating(place: tuple[str, int] | None, sink: Sink) -> AsyncIterator[
         return
     operator = Operator()
 
-    def heard(fact: Fact) -> None:
+    def heard(fact: Event) -> None:
         operator.metrics(fact)
         sink(fact)
 

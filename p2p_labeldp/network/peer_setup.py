@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.events import Ended, Fact, Name, Outcome, Reason
+from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
@@ -23,7 +23,7 @@ A_MOMENT_SECONDS = 0.1  # after the end of a round, so that rounding of clock re
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Party:
+class PeerSetup:
     """Setup of one peer, the same for every kind of network.
 
     Args:
@@ -65,7 +65,7 @@ class Party:
         """The peer's name in events: its index in a local run, otherwise its id."""
         return self.ordinal if self.study else self.keys.peer_id.hex()
 
-    def left_behind(self, now: float) -> list[Fact]:
+    def left_behind(self, now: float) -> list[Event]:
         """Returns the events to persist for a round in which this peer crashed. Empty unless that round is over.
 
         Args:
@@ -76,7 +76,7 @@ class Party:
             return []
         return self._end_round(past, Abandoned(peer=self.name, round_id=past.joined.round_id))
 
-    def gives_up(self, outcome: Outcome, reason: Reason | None) -> list[Fact]:
+    def gives_up(self, outcome: Outcome, reason: Reason | None) -> list[Event]:
         """Returns the events to persist and publish, in order, for a peer that ends without joining a round.
 
         The outcome comes last. If the peer crashed in an earlier round, this outcome ends that round, and later starts
@@ -121,7 +121,7 @@ class Party:
             raise past.of_another_label(self.example.label_id)
         return past
 
-    def _end_round(self, past: Past, end: Fact) -> list[Fact]:
+    def _end_round(self, past: Past, end: Event) -> list[Event]:
         assert self.store is not None
         return restoring.end(
             past,

@@ -13,10 +13,10 @@ from typing import Protocol, TypeVar
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
-from p2p_labeldp.events import Ended, Fact, Listening, Outcome, Reason, Rejected, Traffic
+from p2p_labeldp.events import Ended, Event, Listening, Outcome, Reason, Rejected, Traffic
 from p2p_labeldp.network.host import Host, Sink, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.network.peer_setup import Party
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.tls import Tls
 from p2p_labeldp.protocol.manifest import open_manifest
 from p2p_labeldp.protocol.messages import ManifestReply
@@ -31,18 +31,18 @@ OPENING_SECONDS = 1.0  # in which all peers of a local run request the manifest
 PATIENCE_SECONDS = 600.0  # for a learner that is busy, or has not started or opened its round yet
 
 
-class Watcher(Protocol):
+class HostWatcher(Protocol):
     """Gets each host of a process, for monitoring."""
 
     def watch(self, host: Host) -> None: ...
 
 
 async def run_peers(
-    parties: Sequence[Party],
+    parties: Sequence[PeerSetup],
     sink: Sink,
     *,
     stopped: asyncio.Event | None = None,
-    watcher: Watcher | None = None,
+    watcher: HostWatcher | None = None,
     tls: Tls | None = None,
     opened: asyncio.Event | None = None,
 ) -> None:
@@ -95,17 +95,17 @@ class Scout:
             _log.warning("the learner has not opened a round yet; asking again: %s", why)
 
 
-def _keep_nothing(_fact: Fact) -> None:
+def _keep_nothing(_fact: Event) -> None:
     """Store for peers without a state file."""
 
 
 async def _run_peer(
-    party: Party,
+    party: PeerSetup,
     client: HttpClient,
     sink: Sink,
     stopped: asyncio.Event | None,
     scout: Scout,
-    watcher: Watcher | None,
+    watcher: HostWatcher | None,
     tls: Tls | None,
 ) -> None:
     assert isinstance(party.keys, Keys)  # the keys of in-memory networks give no security
@@ -133,7 +133,7 @@ async def _run_peer(
 
 
 async def _take_part(
-    party: Party, host: Host, client: HttpClient, stopped: asyncio.Event | None, scout: Scout, sink: Sink
+    party: PeerSetup, host: Host, client: HttpClient, stopped: asyncio.Event | None, scout: Scout, sink: Sink
 ) -> tuple[Outcome, Reason | None] | None:
     """Runs the peer's round to its end. Returns the outcome if the peer does not get into a round, otherwise None."""
     assert isinstance(party.keys, Keys)
@@ -172,7 +172,7 @@ async def _take_part(
     return None
 
 
-def _abandoned(party: Party, store: Sink, sink: Sink) -> bool:
+def _abandoned(party: PeerSetup, store: Sink, sink: Sink) -> bool:
     """Ends the round in which the peer crashed, if that round is over. Returns whether it did."""
     left = party.left_behind(time.time())
     if left:
@@ -180,7 +180,7 @@ def _abandoned(party: Party, store: Sink, sink: Sink) -> bool:
     return bool(left)
 
 
-def _keep_and_tell(ends: Iterable[Fact], store: Sink, sink: Sink) -> None:
+def _keep_and_tell(ends: Iterable[Event], store: Sink, sink: Sink) -> None:
     """Stores and publishes final events. They must be on disk first, or a restart could publish another outcome."""
     for fact in ends:
         store(fact)

@@ -34,7 +34,7 @@ from typing import TypeVar
 import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Fact, Flipped
+from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.network import durable_files
 from p2p_labeldp.protocol import stored_events as kept
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
@@ -89,8 +89,8 @@ SCHEMA_VERSION = len(_MIGRATIONS)
 """Script n upgrades version n - 1 to version n. An older file is upgraded in one transaction when it is opened. A newer
 file is refused."""
 
-Entry = TypeVar("Entry", bound=Fact)
-_LEDGERS: dict[type[Fact], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
+Entry = TypeVar("Entry", bound=Event)
+_LEDGERS: dict[type[Event], str] = {Flipped: "releases", Summed: "sums", ContributedAs: "contributions"}
 """Table of each kind of ledger entry. Its columns are the fields of the event."""
 _CHECKPOINTED = (Flipped, Summed, EndedIn, Abandoned, Closed, ContributedAs, RunClosed)
 """Events after which the write-ahead log is moved into the state file. Users who move the file could leave the log
@@ -192,12 +192,12 @@ class Store:
         rows = self._db.execute(f"SELECT {', '.join(names)} FROM {_LEDGERS[kind]} ORDER BY at").fetchall()  # noqa: S608  constants
         return [kind(**dict(zip(names, row, strict=True))) for row in rows]
 
-    def _insert(self, entry: Fact) -> None:
+    def _insert(self, entry: Event) -> None:
         row = msgspec.structs.asdict(entry) | {"peer": str(entry.peer)}
         names, marks = ", ".join(row), ", ".join("?" * len(row))
         self._db.execute(f"INSERT INTO {_LEDGERS[type(entry)]} ({names}) VALUES ({marks})", list(row.values()))  # noqa: S608  constants
 
-    def facts(self) -> list[Fact]:
+    def facts(self) -> list[Event]:
         """The events of the log, the oldest first.
 
         Raises:
@@ -208,7 +208,7 @@ class Store:
         except (msgspec.DecodeError, sqlite3.Error) as exc:
             raise ConfigurationError(f"{str(self.path)!r} can't be read: {exc}", field="--state") from exc
 
-    def __call__(self, fact: Fact) -> None:
+    def __call__(self, fact: Event) -> None:
         """Writes an event to disk before it returns, if a restart needs the event.
 
         Raises:
@@ -240,7 +240,7 @@ class Store:
             self._db.execute("UPDATE contributions SET box = x'' WHERE run_id = ?", (fact.run_id,))
             self._insert(fact)
 
-    def _append(self, fact: Fact) -> None:
+    def _append(self, fact: Event) -> None:
         match fact:
             case JoinedAs() if self._joined() != fact.round_id:
                 self._erase("")

@@ -9,7 +9,7 @@ from typing import TypeAlias
 
 import msgspec
 
-from p2p_labeldp.events import Fact
+from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import Address as Address  # programs import it from here
 from p2p_labeldp.protocol.messages import Message
 
@@ -17,13 +17,13 @@ from p2p_labeldp.protocol.messages import Message
 class Persist(msgspec.Struct, frozen=True):
     """Write this event to disk before the next effect. Its public form is also published, if it has one."""
 
-    fact: Fact
+    fact: Event
 
 
 class Observed(msgspec.Struct, frozen=True):
     """Publish this event. A restart does not need it."""
 
-    fact: Fact
+    fact: Event
 
 
 class Send(msgspec.Struct, frozen=True):

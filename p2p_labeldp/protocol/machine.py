@@ -15,9 +15,10 @@ from enum import Enum
 from typing import TypeAlias, TypeVar
 
 from p2p_labeldp.errors import LocalProtocolError
-from p2p_labeldp.events import SHORT_ID, Exchanged, Fact, Name
+from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.effects import Address, Effect, Observed, Persist, Send
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.effects import Effect, Observed, Persist, Send
 from p2p_labeldp.protocol.messages import AnyMessage, Message
 
 MAX_SECONDS_A_SEND = 10.0  # longest timeout of a request
@@ -29,7 +30,7 @@ Continuation: TypeAlias = Callable[[AnyMessage | None, str, float], None]
 ``now``."""
 
 
-class Machine(ABC):
+class StateMachine(ABC):
     """Base class of the state machines of peers and learners."""
 
     name: Name  # of the peer or learner, in events
@@ -122,11 +123,11 @@ class Machine(ABC):
     def _look_ahead(self) -> None:
         self._next = min(zip(self._alarms.values(), self._alarms, strict=True), default=NEVER)
 
-    def observe(self, fact: Fact) -> None:
+    def observe(self, fact: Event) -> None:
         """Publishes an event that a restart does not need."""
         self._effects.append(Observed(fact))
 
-    def persist(self, fact: Fact) -> None:
+    def persist(self, fact: Event) -> None:
         """Stores an event. It is on disk before any later effect is carried out."""
         self._effects.append(Persist(fact))
 

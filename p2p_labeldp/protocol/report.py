@@ -31,7 +31,7 @@ MAX_FEATURES = 100_000
 LARGEST_FEATURE = 1e150  # as in clustering: squares stay finite, so that one report cannot break the training
 
 
-class Content(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
+class ReportContent(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
     """Sealed content of a report. ``box`` is the sealed label of the selected member, as the peer received it."""
 
     features: Annotated[tuple[float, ...], Meta(max_length=MAX_FEATURES)]
@@ -47,7 +47,7 @@ class ReceiptContent(msgspec.Struct, frozen=True, array_like=True, forbid_unknow
     report: Hash
 
 
-_content_decoder = msgspec.msgpack.Decoder(Content)
+_content_decoder = msgspec.msgpack.Decoder(ReportContent)
 _receipt_decoder = msgspec.msgpack.Decoder(ReceiptContent)
 
 
@@ -69,7 +69,7 @@ def make(features: tuple[float, ...], box: bytes, *, roster: OpenedRoster, keys:
     round_id, digest = roster.roster.round_id, roster.digest
     sealed = keys.seal(
         round_key,
-        msgspec.msgpack.encode(Content(features, box)),
+        msgspec.msgpack.encode(ReportContent(features, box)),
         info=report_info(round_id, digest, keys.peer_id),
     )
     return Report(round_id, digest, sealed)

@@ -100,7 +100,7 @@ def make(
     return keys.sign(KIND, msgspec.msgpack.encode(roster)), plan
 
 
-class Terms(Protocol):
+class RosterParameters(Protocol):
     """Parameters of a round on which a plan depends, besides the size. A manifest has them."""
 
     @property
@@ -113,7 +113,7 @@ class Terms(Protocol):
     def tolerated_loss(self) -> float: ...
 
 
-def plan_for(size: int, terms: Terms) -> planning.RosterPlan:
+def plan_for(size: int, terms: RosterParameters) -> planning.RosterPlan:
     """Returns the plan of a cluster: with the smallest flip probability for the target, or with the manifest's own."""
     if getattr(terms, "masking", None) is not None:  # terms that programs of version 0.1 define have no such field
         planning.roster_delta(size)  # refuses a cluster of one
@@ -127,7 +127,7 @@ def plan_for(size: int, terms: Terms) -> planning.RosterPlan:
     return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, len(terms.classes))
 
 
-def plan_together(sizes: Iterable[int], terms: Terms) -> None:
+def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
     """Computes the plans of many clusters at once, which is much faster. ``plan_for`` then returns them at once."""
     if terms.target_epsilon is not None:
         distinct = sorted(set(sizes))

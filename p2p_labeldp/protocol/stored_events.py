@@ -22,7 +22,7 @@ from p2p_labeldp.events import (
     Contributed,
     Counted,
     Ended,
-    Fact,
+    Event,
     Flipped,
     Gathered,
     Held,
@@ -60,7 +60,7 @@ class CommittedTo(Committed, frozen=True, kw_only=True, tag=True):
     records: tuple[bytes, ...]
 
 
-class TimedBy(Fact, frozen=True, kw_only=True, tag=True):
+class TimedBy(Event, frozen=True, kw_only=True, tag=True):
     """The learner's signed timetable. The learner persists it before it sends it, a peer before it confirms it."""
 
     timetable: bytes
@@ -92,7 +92,7 @@ class ReadyWith(Ready, frozen=True, kw_only=True, tag=True):
     silent: tuple[bytes, ...]
 
 
-class Cleared(Fact, frozen=True, kw_only=True, tag=True):
+class Cleared(Event, frozen=True, kw_only=True, tag=True):
     """The peer may report, and does so at ``report_at``. Decided at the closing deadline."""
 
     report_at: float
@@ -111,20 +111,20 @@ class EndedIn(Ended, frozen=True, kw_only=True, tag=True):
     receipt: bytes = b""
 
 
-class Abandoned(Fact, frozen=True, kw_only=True, tag=True):
+class Abandoned(Event, frozen=True, kw_only=True, tag=True):
     """The round was over when the peer restarted. Its outcome is ``failed`` with the reason ``crashed``."""
 
     round_id: bytes
 
 
-class OpenedWith(Fact, frozen=True, kw_only=True, tag=True):
+class OpenedWith(Event, frozen=True, kw_only=True, tag=True):
     """The signed manifest of a learner's round, and the secret of the round's key, which is erased after the round."""
 
     manifest: bytes
     round_secret: bytes
 
 
-class Heard(Fact, frozen=True, kw_only=True, tag=True):
+class Heard(Event, frozen=True, kw_only=True, tag=True):
     """Addresses of peers that requested the manifest."""
 
     addresses: tuple[tuple[bytes, str, int], ...]
@@ -139,7 +139,7 @@ class SignedRoster(msgspec.Struct, frozen=True, array_like=True):
     proofs: tuple[bytes, ...]
 
 
-class Rostered(Fact, frozen=True, kw_only=True, tag=True):
+class Rostered(Event, frozen=True, kw_only=True, tag=True):
     """All rosters of a round. They are stored together, so that a restarted learner never signs a second one."""
 
     rosters: tuple[SignedRoster, ...]
@@ -155,13 +155,13 @@ class AcceptedFrom(Accepted, frozen=True, kw_only=True, tag=True):
     receipt: bytes
 
 
-class Closed(Fact, frozen=True, kw_only=True, tag=True):
+class Closed(Event, frozen=True, kw_only=True, tag=True):
     """A learner's round is over."""
 
     manifest: bytes
 
 
-class Summed(Fact, frozen=True, kw_only=True, tag=True):
+class Summed(Event, frozen=True, kw_only=True, tag=True):
     """Entry of a peer's ledger: the label was released in a masked sum with this epsilon. Ids and digests are hex."""
 
     label_id: str
@@ -172,13 +172,13 @@ class Summed(Fact, frozen=True, kw_only=True, tag=True):
     num_classes: int
 
 
-class TookList(Fact, frozen=True, kw_only=True, tag=True):
+class TookList(Event, frozen=True, kw_only=True, tag=True):
     """The learner's request with a list of a masked sum, which the peer has accepted. It accepts no other."""
 
     request: bytes
 
 
-class Replied(Fact, frozen=True, kw_only=True, tag=True):
+class Replied(Event, frozen=True, kw_only=True, tag=True):
     """A member's reply in a step of a masked sum, as the learner got it."""
 
     group: int
@@ -186,7 +186,7 @@ class Replied(Fact, frozen=True, kw_only=True, tag=True):
     reply: bytes
 
 
-class StepEnded(Fact, frozen=True, kw_only=True, tag=True):
+class StepEnded(Event, frozen=True, kw_only=True, tag=True):
     """The learner takes no more replies in the current step of a masked sum."""
 
     group: int
@@ -205,7 +205,7 @@ class ContributedAs(Contributed, frozen=True, kw_only=True, tag=True):
     box: bytes
 
 
-class RunOpened(Fact, frozen=True, kw_only=True, tag=True):
+class RunOpened(Event, frozen=True, kw_only=True, tag=True):
     """The signed manifest of a run of private updates, and the secret of the run's key, which is erased after the
     run."""
 
@@ -213,7 +213,7 @@ class RunOpened(Fact, frozen=True, kw_only=True, tag=True):
     run_secret: bytes
 
 
-class Checkpoint(Fact, frozen=True, kw_only=True, tag=True):
+class Checkpoint(Event, frozen=True, kw_only=True, tag=True):
     """The signed opening of a round of private updates. It contains the current model, so earlier rounds need no
     repeat.
 
@@ -225,7 +225,7 @@ class Checkpoint(Fact, frozen=True, kw_only=True, tag=True):
     participations: dict[str, int]
 
 
-class RunClosed(Fact, frozen=True, kw_only=True, tag=True):
+class RunClosed(Event, frozen=True, kw_only=True, tag=True):
     """A learner's run of private updates is over."""
 
     manifest: bytes
@@ -263,12 +263,12 @@ KeptFact: TypeAlias = (
     | RunClosed
 )
 
-KINDS: tuple[type[Fact], ...] = get_args(KeptFact)
+KINDS: tuple[type[Event], ...] = get_args(KeptFact)
 _PRIVATE = frozenset(
     {Flipped, TimedBy, Cleared, Abandoned, OpenedWith, Heard, Rostered, Closed, RunOpened, Checkpoint, RunClosed}
     | {Summed, TookList, Replied, StepEnded}
 )
-_SHOWN_AS: dict[type[Fact], type[Fact]] = {
+_SHOWN_AS: dict[type[Event], type[Event]] = {
     JoinedAs: Joined,
     GatheredThese: Gathered,
     CommittedTo: Committed,
@@ -286,7 +286,7 @@ _encoder = msgspec.msgpack.Encoder()
 _decoder: msgspec.msgpack.Decoder[KeptFact] = msgspec.msgpack.Decoder(KeptFact)
 
 
-def exported(fact: Fact) -> Fact | None:
+def exported(fact: Event) -> Event | None:
     """Returns the public form of an event; None if the event is private as a whole."""
     kind = type(fact)
     if kind in _PRIVATE:
@@ -297,7 +297,7 @@ def exported(fact: Fact) -> Fact | None:
     return plain(**{name: getattr(fact, name) for name in plain.__struct_fields__})
 
 
-def encode(fact: Fact) -> bytes:
+def encode(fact: Event) -> bytes:
     """Encodes an event for the disk."""
     return _encoder.encode(fact)
 

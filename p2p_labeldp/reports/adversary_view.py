@@ -46,8 +46,8 @@ from p2p_labeldp.events import (
     Committed,
     Counted,
     Ended,
+    Event,
     Exchanged,
-    Fact,
     Held,
     Joined,
     Listed,
@@ -80,9 +80,6 @@ class Adversary:
     observer: bool = False
 
 
-Party = Adversary  # its earlier name
-
-
 def parse_adversary(text: str) -> Adversary:
     """Parses ``learner``, ``mates:3,17``, ``observer``, or several of them joined by ``+``.
 
@@ -108,10 +105,7 @@ def parse_adversary(text: str) -> Adversary:
     return Adversary(learner=learner, mates=frozenset(mates), observer=observer)
 
 
-parse_party = parse_adversary  # its earlier name
-
-
-def read_run(directory: str | Path) -> tuple[list[Fact], dict[Name, tuple[float, ...]]]:
+def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float, ...]]]:
     """Reads the events of a saved run, and the features of each accepted report.
 
     The features are in ``noisy.csv``, with one row for each accepted report, in the order of the peers' names.
@@ -122,7 +116,7 @@ def read_run(directory: str | Path) -> tuple[list[Fact], dict[Name, tuple[float,
     path = Path(directory)
     try:
         with (path / "facts.jsonl").open("rb") as lines:
-            facts: list[Fact] = [fact_types.decode(line) for line in lines]
+            facts: list[Event] = [fact_types.decode(line) for line in lines]
         with (path / "noisy.csv").open(newline="", encoding="utf-8") as file:
             rows = list(csv.reader(file))[1:]
         accepted = sorted((fact for fact in facts if isinstance(fact, Accepted)), key=lambda fact: fact.peer)
@@ -155,7 +149,7 @@ class _Run:
     exchanges: list[Exchanged] = field(default_factory=list)
     masked: bool = False
 
-    def take(self, fact: Fact) -> None:
+    def take(self, fact: Event) -> None:
         match fact:
             case Counted():
                 self.masked = True
@@ -184,7 +178,7 @@ class _Run:
         return self.names.get(short_id, short_id)
 
 
-def view(facts: Sequence[Fact], party: Adversary, *, features: dict[Name, tuple[float, ...]]) -> list[Line]:
+def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple[float, ...]]) -> list[Line]:
     """Returns what an adversary saw.
 
     Args:
@@ -229,7 +223,7 @@ def _exchanges(run: _Run, party: Adversary) -> Iterator[Line]:
             yield {**line, **sizes}
 
 
-def _rosters(facts: Iterable[Fact], run: _Run, party: Adversary) -> Iterator[Line]:
+def _rosters(facts: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
     """Yields rosters. A member has seen the roster that it accepted."""
     seen = {run.cluster[mate] for mate in party.mates if mate in run.cluster}
     for fact in {fact.cluster: fact for fact in facts if isinstance(fact, Signed)}.values():
@@ -262,7 +256,7 @@ def _boxes(run: _Run, party: Adversary) -> Iterator[Line]:
 
 
 def _observed(
-    facts: Iterable[Fact], run: _Run, party: Adversary, features: dict[Name, tuple[float, ...]]
+    facts: Iterable[Event], run: _Run, party: Adversary, features: dict[Name, tuple[float, ...]]
 ) -> Iterator[Line]:
     origins = {box["asker"]: box["origin"] for box in _boxes(run, party) if box["saw"] == "box"}
     for fact in facts:

@@ -20,7 +20,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.config import Config
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Counted, Ended, Fact, Outcome
+from p2p_labeldp.events import Accepted, Counted, Ended, Event, Outcome
 from p2p_labeldp.learning.corrected_loss import soft_targets
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
@@ -60,15 +60,12 @@ class CentralRelease:
         sizes, rows = np.bincount(self.clusters).tolist(), [] if self.counts is None else self.counts.tolist()
         return [Counted(peer="learner", cluster=i, members=sizes[i], counts=tuple(row)) for i, row in enumerate(rows)]
 
-    def facts(self) -> Iterator[Fact]:
+    def facts(self) -> Iterator[Event]:
         """Yields a report and an outcome for each peer. There are no label requests."""
         yield from self.counted()
         for peer, (cluster, label) in enumerate(zip(self.clusters.tolist(), self.labels.tolist(), strict=True)):
             yield Accepted(peer=peer, cluster=cluster, label=label)
             yield Ended(peer=peer, outcome=Outcome.REPORTED)
-
-
-Play = CentralRelease  # its earlier name
 
 
 def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:

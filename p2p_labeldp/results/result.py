@@ -26,7 +26,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import json_text
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Ended, Fact, Name, Outcome
+from p2p_labeldp.events import Ended, Event, Name, Outcome
 from p2p_labeldp.results.verdict import Verdict
 
 
@@ -161,7 +161,7 @@ class Noisy:
         return [ReportedLabel(peer=peer, cluster=cluster, label=label) for peer, cluster, label in columns]
 
 
-def count_outcomes(facts: Iterable[Fact], peers: int) -> dict[str, int]:
+def count_outcomes(facts: Iterable[Event], peers: int) -> dict[str, int]:
     """Counts the outcomes of ``peers`` peers. A peer without a known outcome counts as failed."""
     ends: dict[Name, str] = {}
     for fact in facts:

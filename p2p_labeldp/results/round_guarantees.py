@@ -30,7 +30,7 @@ from p2p_labeldp.accounting.views import (
 )
 from p2p_labeldp.config import Config
 from p2p_labeldp.mechanisms import randomized_response
-from p2p_labeldp.network.round_outcome import CollectedRoster
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 SEARCHED_SIZE = 100

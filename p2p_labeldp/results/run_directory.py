@@ -18,7 +18,7 @@ import numpy.typing as npt
 from p2p_labeldp import events as fact_types
 from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Fact
+from p2p_labeldp.events import Event
 from p2p_labeldp.network import durable_files
 from p2p_labeldp.results.result import Noisy, Result, to_json
 from p2p_labeldp.results.spreadsheet_text import as_texts
@@ -40,7 +40,7 @@ class RunDirectory:
         self,
         *,
         result: Result,
-        facts: Iterable[Fact],
+        facts: Iterable[Event],
         noisy: Noisy,
         config: Config,
         more: Callable[[str], Mapping[str, str | bytes]] = lambda _digest: {},
@@ -128,7 +128,7 @@ def _content(directory: Path) -> str | None:
         return next((name for name in names if name != CLAIM and not name.endswith(_PARTIAL)), None)
 
 
-def _lines(facts: Iterable[Fact], told: Callable[[bytes], object]) -> Iterator[str]:
+def _lines(facts: Iterable[Event], told: Callable[[bytes], object]) -> Iterator[str]:
     for fact in facts:
         line = fact_types.encode(fact) + b"\n"
         told(line)

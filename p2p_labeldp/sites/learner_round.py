@@ -9,12 +9,12 @@ import msgspec
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Fact
-from p2p_labeldp.network.round_outcome import Collected, collected, evidence_of
+from p2p_labeldp.events import Event
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.round_outcome import Collected, collected, evidence_of
 from p2p_labeldp.protocol.stored_events import Closed, OpenedWith, Rostered, SignedRoster
 from p2p_labeldp.sites.messages import Opening
 from p2p_labeldp.sites.opening import Round
@@ -61,7 +61,7 @@ class LearnerRound:
         self._persist()
         return wire.encode(reply)
 
-    def close(self) -> tuple[Collected, list[Fact]]:
+    def close(self) -> tuple[Collected, list[Event]]:
         """Erases the round's key. Returns the reports and the public events."""
         self.collector.close(self.elapsed)
         self._persist()

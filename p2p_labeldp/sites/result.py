@@ -8,13 +8,13 @@ import numpy as np
 
 from p2p_labeldp import config
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.events import Fact, Outcome
+from p2p_labeldp.events import Event, Outcome
 from p2p_labeldp.experiment.preparation import PUBLIC_SEED
 from p2p_labeldp.experiment.running import Run, versions
 from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning import erm
-from p2p_labeldp.network.http.client import Traffic
-from p2p_labeldp.network.round_outcome import Collected
+from p2p_labeldp.network.http.client import TrafficCount
+from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.results import round_guarantees, site_views
 from p2p_labeldp.results.result import Accuracy, Noisy, Result
 from p2p_labeldp.results.statement import Basis, Engine
@@ -22,7 +22,7 @@ from p2p_labeldp.sites import guarantee, table
 from p2p_labeldp.sites.invitation import Invitation
 
 
-def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Fact], keys: Keys, sent: Traffic) -> Run:
+def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event], keys: Keys, sent: TrafficCount) -> Run:
     """Returns the run of a round with at least one report. ``sent`` counts from the learner's last start."""
     study, reports, rosters = invitation.study, collected.reports, collected.rosters
     settings = config.from_mapping(

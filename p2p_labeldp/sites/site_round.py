@@ -15,15 +15,15 @@ from collections.abc import Awaitable, Callable
 
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import PeerUnreachable
-from p2p_labeldp.events import Fact, Outcome, Reason
+from p2p_labeldp.events import Event, Outcome, Reason
 from p2p_labeldp.network.host import Host
-from p2p_labeldp.network.http.client import Traffic
-from p2p_labeldp.network.peer_setup import Party
+from p2p_labeldp.network.http.client import TrafficCount
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, RosterReply
-from p2p_labeldp.protocol.peer.peer import Peer, State
+from p2p_labeldp.protocol.peer.peer import Peer, PeerState
 from p2p_labeldp.sites.endings import first_of
 from p2p_labeldp.sites.lobby import call_seconds
 from p2p_labeldp.sites.messages import Carry, Data, GetPeers, No, Peers
@@ -40,7 +40,7 @@ class SiteRound:
     """Runs the peers of those rows of a site that are in a roster."""
 
     def __init__(self, state: SiteState, agreed: Round, routes: Routes) -> None:
-        self.traffic = Traffic()
+        self.traffic = TrafficCount()
         self.agreed = agreed
         self.rows = [row for row in state.rows if row.cluster in agreed.rosters]
         self._me = state.keys.peer_id
@@ -50,9 +50,9 @@ class SiteRound:
         self._peers: dict[bytes, Peer] = {}
         self._records: dict[bytes, Peers] = {}  # by site
 
-    def _party(self, row: Row) -> Party:
+    def _party(self, row: Row) -> PeerSetup:
         opened = self.agreed.opened
-        return Party(
+        return PeerSetup(
             keys=row.keys,
             coins=row.randomness,
             example=row.example,
@@ -81,7 +81,7 @@ class SiteRound:
                 self._peers[row.keys.peer_id] = peer = self._party(row).peer(opened)
                 host.start(peer, elapsed=min(max(time.time() - began, 0), opened.manifest.deadlines.closing))
             await first_of(self._watch(), self._collect(began + opened.manifest.deadlines.join))
-            return sum(peer.state is State.REPORTING for peer in self._peers.values())
+            return sum(peer.state is PeerState.REPORTING for peer in self._peers.values())
         finally:
             hosts, self._hosts = self._hosts, {}
             await asyncio.gather(*(host.close() for host in hosts.values()))
@@ -94,9 +94,9 @@ class SiteRound:
                 host = self._hosts[peer_id]
                 if host.broken:
                     await host.finished()
-                if peer.state is State.CLOSING and peer.my.closing.complete:
+                if peer.state is PeerState.CLOSING and peer.my.closing.complete:
                     host.hasten("closing")  # stores now that it may report, so that an outage does not cost the report
-                busy |= peer.state not in (State.REPORTING, State.ENDED)
+                busy |= peer.state not in (PeerState.REPORTING, PeerState.ENDED)
                 busy |= peer.part is not None and host.now < peer.deadlines.closing
             if not busy:
                 return
@@ -203,5 +203,5 @@ class SiteRound:
                 row.store(fact)
 
 
-def _ignore(_fact: Fact) -> None:
+def _ignore(_fact: Event) -> None:
     """Events of single peers are not shown: they would put selected members into logs."""

@@ -12,14 +12,14 @@ from p2p_labeldp import config as configs
 from p2p_labeldp import experiment
 from p2p_labeldp.config import Config
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import OwnTable
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import suggested_clusters
 
 
 def chosen_data(
     X: Any, y: npt.ArrayLike | None, data: str | None, classes: Sequence[Any] | None
-) -> tuple[Config, OwnTable | None]:
+) -> tuple[Config, UserTable | None]:
     """A configuration, and the table in place of its data if arrays are given.
 
     Raises:
@@ -36,7 +36,7 @@ def chosen_data(
 
 def with_settings(
     base: Config,
-    table: OwnTable | None,
+    table: UserTable | None,
     *,
     epsilon: float,
     clusters: int | None,

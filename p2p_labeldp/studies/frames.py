@@ -9,7 +9,7 @@ import numpy as np
 import numpy.typing as npt
 from msgspec.structs import replace
 
-from p2p_labeldp.errors import ConfigurationError, naming
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -75,7 +75,7 @@ def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
         replace(one, median=np.nan) if isinstance(one, NumberColumn) and not one.marked else one
         for one in reading.columns
     )
-    with naming({"data.csv": "X"}):
+    with renaming_field({"data.csv": "X"}):
         found = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")
     if found.problems:
         raise ConfigurationError(f"{found.problems[0]}; correct or remove these rows", field="X")

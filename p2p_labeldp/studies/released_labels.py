@@ -24,7 +24,7 @@ from p2p_labeldp.accounting.ledger.releases import UNIFORM_RR, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.data import clustering
 from p2p_labeldp.engines import population
-from p2p_labeldp.errors import ConfigurationError, naming
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import PUBLIC_SEED, suggested_clusters
 from p2p_labeldp.labels import MAX_CLASSES
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
@@ -238,7 +238,7 @@ def _clustered(X: Any, rows: int, count: int | None, minimum_size: int, *, num_c
     least = min(check_count(minimum_size, "minimum_size"), rows)
     if count is None:
         count = suggested_clusters.count_for(rows, least, num_classes)
-    with naming({"clusters.count": "clusters", "features": "X"}):
+    with renaming_field({"clusters.count": "clusters", "features": "X"}):
         fitted = clustering.fit(features, count=count, minimum_size=least, seed=PUBLIC_SEED if seed is None else seed)
     return fitted.assign(features)
 

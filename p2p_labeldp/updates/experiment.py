@@ -18,8 +18,8 @@ from p2p_labeldp import randomness
 from p2p_labeldp.config import Config, Updates, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.errors import ConfigurationError, naming
-from p2p_labeldp.events import Fact
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.events import Event
 from p2p_labeldp.learning import erm
 from p2p_labeldp.updates import guarantees, masking
 from p2p_labeldp.updates.accounting.epsilon import (
@@ -167,7 +167,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
                 f"{value:g} follows from the other values; at most {LARGEST_PARAMETER:g} is possible",
                 field=f"updates.{name}",
             )
-    with naming({"sigma": "updates.sigma"}):
+    with renaming_field({"sigma": "updates.sigma"}):
         NoisyAverage(
             dimension=model.dimension,
             projection=planned.projection,
@@ -222,7 +222,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
 
 
 def _model(name: str, *, features: int, classes: int) -> Model:
-    with naming({"model": "updates.model"}):
+    with renaming_field({"model": "updates.model"}):
         return models.build(name, features=features, classes=classes)
 
 
@@ -240,7 +240,7 @@ def _public_scale(held_out: npt.NDArray[np.float64]) -> tuple[Vector, Vector]:
     return held_out.mean(axis=0), np.where(scale > 0, scale, 1.0)
 
 
-def play(prepared: Prepared, *, on_fact: Callable[[Fact], None] = lambda _fact: None) -> Trained:
+def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _fact: None) -> Trained:
     """Runs the rounds.
 
     Args:

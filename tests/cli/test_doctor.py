@@ -13,7 +13,9 @@ from p2p_labeldp.engines.processes.capacity import PEER_BYTES, SHARED_BYTES
 def room_for_fifty(monkeypatch):
     found = machine_limits.read()
     values = {name: getattr(found, name) for name in found.__dataclass_fields__}
-    small = machine_limits.Limits(**{**values, "memory": SHARED_BYTES + 50 * PEER_BYTES, "memory_of": "memory.max"})
+    small = machine_limits.MachineLimits(
+        **{**values, "memory": SHARED_BYTES + 50 * PEER_BYTES, "memory_of": "memory.max"}
+    )
     monkeypatch.setattr(machine_limits, "read", lambda: small)
 
 

@@ -4,7 +4,8 @@
 
 A line is ``module:name(argument, optional=, *, keyword=)``, with the module's path in the package, or ``p2p-labeldp
 command --option``, ``configuration key = default``, ``hash of configuration = hash``.
-``released-0.1.0.txt`` was written with version 0.1.0, commit 5440487. Never write it anew: it is the promise.
+``released-0.1.0.txt`` was written with version 0.1.0, commit 5440487. The file of a later commit has only the lines
+that this commit added. Never write one of them anew: they are the promise.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Programs that were written for version 0.1.0 find every name, argument, option and setting that they use."""
+"""Programs that were written for an earlier release find every name, argument, option and setting that they use."""
 
 import functools
 import importlib
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from compatibility import names
 
-RELEASED = Path(__file__).with_name("released-0.1.0.txt").read_text().splitlines()
+RELEASED = [line for path in sorted(Path(__file__).parent.glob("released-*")) for line in path.read_text().splitlines()]
 
 HTTP = "part of the hand-written HTTP parser; aiohttp reads and writes messages now"
 CONNECTIONS = "how the hand-written connections called their server; programs use start, close and traffic"

@@ -103,7 +103,7 @@ def open_timetable(envelope):
 
 
 def open_ready(envelope):
-    return closing.Closing(roster=ROSTER, keys=LEARNER)._open(envelope)
+    return closing.ReadyRecords(roster=ROSTER, keys=LEARNER)._open(envelope)
 
 
 RUN = federation.OpenedFederation(
@@ -310,7 +310,7 @@ DECODERS = {
     "content of a report": Case(
         open_content,
         ROUND.open(REPORT.sealed, info=report.report_info(ROUND_ID, ROSTER.digest, ME.peer_id)),
-        covers=(report.Content,),
+        covers=(report.ReportContent,),
     ),
     "content of a contribution": Case(
         open_contribution, msgspec.msgpack.encode(CONTRIBUTION), covers=(federation.Contribution,)

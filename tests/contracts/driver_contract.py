@@ -10,8 +10,9 @@ from typing import Protocol
 
 import pytest
 
-from p2p_labeldp.events import Answered, Asked, Fact, Held, Joined, Ready
-from p2p_labeldp.protocol.effects import Address, Observed, Persist, Send
+from p2p_labeldp.events import Answered, Asked, Event, Held, Joined, Ready
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.effects import Observed, Persist, Send
 from p2p_labeldp.protocol.messages import Done, GetRoster, Refusal
 
 ASK, REPLY = GetRoster(bytes(32), 7), Refusal("any reply")
@@ -120,7 +121,7 @@ def to(name, *, send_id=0, message=ASK, timeout=5.0):
     return lambda machine: Send(send_id, machine.addresses[name], message, timeout)
 
 
-def fact(kind, **fields) -> Fact:
+def fact(kind, **fields) -> Event:
     return kind(peer="ada", **fields)
 
 

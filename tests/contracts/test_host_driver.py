@@ -13,7 +13,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network import event_loop as loops
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 
 
 class HostDriver:

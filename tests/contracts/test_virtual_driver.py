@@ -7,7 +7,8 @@ import pytest
 
 from contracts.driver_contract import DriverContract, StoreFailed
 from p2p_labeldp.engines.virtual import VirtualNetwork
-from p2p_labeldp.protocol.effects import Address, Persist
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.effects import Persist
 
 
 class Silent:

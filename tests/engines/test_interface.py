@@ -4,8 +4,9 @@ import dataclasses
 
 import msgspec
 
-from p2p_labeldp.engines.interface import PeerSpec, Where, draw_secrets, of_study, peer_specs
+from p2p_labeldp.engines.interface import PeerSpec, draw_secrets, of_study, peer_specs
 from p2p_labeldp.engines.virtual import transparent_keys
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.policy import Policy
 
 
@@ -16,7 +17,7 @@ def test_a_policy_reaches_every_peer_unchanged(study_of):
     study = dataclasses.replace(study_of(sizes=(5,)), policy=policy)
     places = [("127.0.0.1", 1 + i) for i in range(5)]
     ids = [bytes([i]) * 32 for i in range(5)]
-    specs = peer_specs(study, secrets=[None] * 5, ids=ids, places=places, learner=Where(bytes(32), "l", 1))
+    specs = peer_specs(study, secrets=[None] * 5, ids=ids, places=places, learner=Address(bytes(32), "l", 1))
     arrived = msgspec.msgpack.decode(msgspec.msgpack.encode(specs), type=list[PeerSpec])
     assert arrived == specs
     assert {of_study(spec, transparent_keys(b"x")).policy for spec in arrived} == {policy}
@@ -30,7 +31,7 @@ def test_without_a_seed_every_peer_has_only_a_new_secret(study_of):
     assert len({*first, *second}) == 10
     assert {len(secret) for secret in first} == {32}
     places, ids = [(f"host-{i}", 1) for i in range(5)], [bytes([i]) * 32 for i in range(5)]
-    specs = peer_specs(unseeded, secrets=first, ids=ids, places=places, learner=Where(bytes(32), "l", 1))
+    specs = peer_specs(unseeded, secrets=first, ids=ids, places=places, learner=Address(bytes(32), "l", 1))
     words = {spec.coins().flip_word(label_id="a", flip_probability=0.1) for spec in specs}
     assert len(words) == 5
     assert all(spec.seed is None for spec in specs)

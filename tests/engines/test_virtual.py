@@ -20,7 +20,8 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
 from p2p_labeldp.errors import AuthenticationFailed, LabelDPError, MalformedMessage
 from p2p_labeldp.events import Accepted, Asked, Ended, Flipped, Outcome, Reported
-from p2p_labeldp.protocol.effects import Address, Observed, Persist, Send
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.effects import Observed, Persist, Send
 from p2p_labeldp.protocol.messages import Done, GetRoster, Refusal
 
 PACKAGE = Path(p2p_labeldp.__file__).parent

@@ -40,10 +40,10 @@ from p2p_labeldp.cli.app import main as command
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.compose import LEARNER, shard_host
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import Where, draw_secrets, peer_specs
-from p2p_labeldp.events import Accepted, Ended, Fact, Flipped, Listening, Outcome, Reason
+from p2p_labeldp.engines.interface import draw_secrets, peer_specs
+from p2p_labeldp.events import Accepted, Ended, Event, Flipped, Listening, Outcome, Reason
 from p2p_labeldp.protocol import stored_events as kept
-from p2p_labeldp.protocol.address import parse_address
+from p2p_labeldp.protocol.address import Address, parse_address
 
 PORT = 7741
 PHASES = {"join": 50, "exchange": 20, "closing": 30, "report": 15}  # seconds; two busy cores start 21 containers
@@ -78,7 +78,7 @@ def study_round(*, peers: int, seed: int) -> int:
     docker("network", "create", "--internal", tag)
     running: list[subprocess.Popen[bytes]] = []
     names: list[str] = []
-    heard: list[Fact] = []
+    heard: list[Event] = []
     listening = threading.Semaphore(0)
 
     def start(host: str, stdin: bytes, *arguments: str) -> subprocess.Popen[bytes]:
@@ -107,7 +107,7 @@ def study_round(*, peers: int, seed: int) -> int:
     try:
         learner = start(LEARNER, msgspec.msgpack.encode(study.terms), "learner", LEARNER, "7800")
         assert learner.stdout is not None
-        where = Where(*parse_address(learner.stdout.readline().decode().strip()))
+        where = Address(*parse_address(learner.stdout.readline().decode().strip()))
         ids = [Keys(randomness.replay(seed, i).identity()).peer_id for i in range(peers)]
         specs = peer_specs(
             study,
@@ -248,9 +248,9 @@ class Deployment:
         logs = (["docker", "logs", self.container(service)] for service in self.services)
         return any(b'"event": "ready"' in subprocess.run(log, capture_output=True, check=True).stderr for log in logs)
 
-    def kept(self, scratch: Path) -> list[Fact]:
+    def kept(self, scratch: Path) -> list[Event]:
         """Reads the current state files of the peers."""
-        found: list[Fact] = []
+        found: list[Event] = []
         scratch.mkdir()
         for service in self.services:
             directory = scratch / service
@@ -258,13 +258,13 @@ class Deployment:
             found += [fact for file in directory.glob("*.state") for fact in on_disk(file)]
         return found
 
-    def learnt(self, scratch: Path) -> list[Fact]:
+    def learnt(self, scratch: Path) -> list[Event]:
         """Returns the events of the learner."""
         docker("cp", f"{self.container(LEARNER)}:/state/result", str(scratch))
         return [facts.decode(line) for line in (scratch / "result" / "facts.jsonl").read_bytes().splitlines()]
 
 
-def on_disk(file: Path) -> list[Fact]:
+def on_disk(file: Path) -> list[Event]:
     """A peer's log and the releases of its label."""
     database = sqlite3.connect(file)
     try:
@@ -277,7 +277,7 @@ def on_disk(file: Path) -> list[Fact]:
     return [*(fact for fact in log if fact is not None), *released]
 
 
-def check(outcomes: Iterable[list[dict[str, str]]], found: Sequence[Fact], learnt: Sequence[Fact]) -> Counter[str]:
+def check(outcomes: Iterable[list[dict[str, str]]], found: Sequence[Event], learnt: Sequence[Event]) -> Counter[str]:
     """The invariants of one round; returns how it ended for how many.
 
     Args:
@@ -306,7 +306,7 @@ def check(outcomes: Iterable[list[dict[str, str]]], found: Sequence[Fact], learn
     return Counter(f"{end.outcome.value}" + (f" ({end.reason.value})" if end.reason else "") for end in ends)
 
 
-def _after_the_exchange(deployment: Deployment, scratch: Path) -> list[Fact]:
+def _after_the_exchange(deployment: Deployment, scratch: Path) -> list[Event]:
     """Reads the state files of the peers when all label requests are sent. Later, peers erase their logs."""
     end = time.monotonic() + sum(PHASES.values())
     while not deployment.exchanged():

@@ -34,16 +34,16 @@ from p2p_labeldp.cli import main as command
 from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.events import Ended, Fact
+from p2p_labeldp.events import Ended, Event
 from p2p_labeldp.network import http, store
 from p2p_labeldp.network import learner as learner_process
-from p2p_labeldp.network.round_outcome import Collected
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol import stored_events as kept
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Ask
+from p2p_labeldp.protocol.round_outcome import Collected
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import AnsweredWith
 from p2p_labeldp.randomness import Secret
 
@@ -207,7 +207,7 @@ class Round:
     def _tap(self, journal: int, asks: int, kill: Kill | None) -> None:
         write, post, count = store.Store.__call__, http.HttpClient.post, 0
 
-        def stored(self_: store.Store, fact: Fact) -> None:
+        def stored(self_: store.Store, fact: Event) -> None:
             nonlocal count
             if type(fact).__name__ not in self._forgetful:
                 write(self_, fact)
@@ -236,7 +236,7 @@ class Round:
 
     def _learn(self) -> int:
         clustering = Clustering(mean=[0.0], scale=[1.0], centroids=[[0.0]], cluster_of_centroid=[0])
-        terms = Terms(
+        terms = RoundParameters(
             classes=("no", "yes"),
             clustering=clustering.to_payload(),
             target_epsilon=1.0,

@@ -46,9 +46,9 @@ def sealing_off():
 @sabotage
 def sealed_for_the_asker():
     """Members seal their answer for the requesting peer instead of the learner."""
-    from p2p_labeldp.protocol.peer.exchange_phase import Exchanging
+    from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 
-    reply = Exchanging.reply
+    reply = ExchangePhase.reply
 
     def leaky(self, message, sender, now):
         peer = self._peer
@@ -56,7 +56,7 @@ def sealed_for_the_asker():
             peer.part.exchange._round_key = peer.directory.find(sender).content.sealing_key
         return reply(self, message, sender, now)
 
-    Exchanging.reply = leaky
+    ExchangePhase.reply = leaky
 
 
 @sabotage

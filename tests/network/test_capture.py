@@ -210,7 +210,7 @@ def reports_found(capture, rings):
         info = report.report_info(sent.round_id, sent.roster, capture.rings[reporter].peer_id)
         for content in [sent.sealed, *opened(sent.sealed, rings, info)]:
             try:
-                msgspec.msgpack.decode(content, type=report.Content)
+                msgspec.msgpack.decode(content, type=report.ReportContent)
                 found.add(reporter)
             except msgspec.DecodeError:
                 pass

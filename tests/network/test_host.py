@@ -14,15 +14,15 @@ from p2p_labeldp.network import host as module
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol import wire
-from p2p_labeldp.protocol.effects import Address
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import Answer, Done, Refusal
 
 SERVER, CLIENT = SigningKey(b"S" * 32), SigningKey(b"C" * 32)
 FLIP = Flipped(peer=0, label_id="label", flip_probability=0.1, flipped_label=1, round_id="", roster="")
 
 
-class Answering(Machine):
+class Answering(StateMachine):
     """Flips at the first message, and answers each message with the same sealed label, as a peer does."""
 
     def __init__(self):

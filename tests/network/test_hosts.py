@@ -14,9 +14,9 @@ from p2p_labeldp import events as facts
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import Where, draw_secrets, peer_specs
+from p2p_labeldp.engines.interface import draw_secrets, peer_specs
 from p2p_labeldp.events import Listening
-from p2p_labeldp.protocol.address import parse_address
+from p2p_labeldp.protocol.address import Address, parse_address
 from p2p_labeldp.protocol.manifest import Deadlines
 
 pytestmark = pytest.mark.processes
@@ -74,7 +74,7 @@ def played(study, hosts, seed):
     running = []
     try:
         learner = start(0, msgspec.msgpack.encode(study.terms), "learner", hosts.address(0), str(LEARNER_PORT))
-        where = Where(*parse_address(learner.stdout.readline().decode().strip()))
+        where = Address(*parse_address(learner.stdout.readline().decode().strip()))
         ids = [Keys(randomness.replay(seed, i).identity()).peer_id for i in range(len(study))]
         places = [(hosts.address(i + 1), PORT) for i in range(len(study))]
         for i, spec in enumerate(peer_specs(study, secrets=draw_secrets(study), ids=ids, places=places, learner=where)):

@@ -12,7 +12,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Joined, Outcome, Reason, Rejected
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.network.http.client import Traffic
+from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.monitoring import Metrics, operating
 
 PLACE = ("127.0.0.1", 0)
@@ -112,7 +112,7 @@ def page_after(*facts):
     metrics = Metrics()
     for fact in facts:
         metrics(fact)
-    text = metrics.page(records=3, sent=Traffic(messages_sent=5, bytes_sent=70)).decode()
+    text = metrics.page(records=3, sent=TrafficCount(messages_sent=5, bytes_sent=70)).decode()
     return "\n".join(line for line in text.splitlines() if not re.search(r"_created\b", line))
 
 

@@ -6,11 +6,11 @@ import pytest
 from protocol.little_round import CLASSES, LEARNER_ADDRESS, OPENED, Hand, committed, example, keys, peer
 
 from p2p_labeldp import randomness
-from p2p_labeldp.engines.fault_simulation.memory_store import Disk
+from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
 from p2p_labeldp.labels import LabelSpace
-from p2p_labeldp.network.peer_setup import Party
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.stored_events import EndedIn, ReportedAs
 
 UNREACHABLE, NOT_READY = (Outcome.UNREACHABLE, None), (Outcome.ABSTAINED, Reason.NOT_READY)
@@ -25,10 +25,10 @@ def joined():
 
 def party(hand=None, *more):
     """Returns the setup of a restarted peer with these stored events, and ``more``."""
-    disk = Disk()
+    disk = MemoryStore()
     for fact in (*(() if hand is None else hand.persisted(object)), *more):
         disk(fact)
-    return Party(
+    return PeerSetup(
         keys=keys(1),
         coins=randomness.replay(1, 1),
         example=example(),

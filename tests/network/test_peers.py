@@ -29,18 +29,18 @@ from p2p_labeldp.network import peers as peer_process
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.learner import serve
-from p2p_labeldp.network.peer_setup import Party
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.network.store import Store, open_beside
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import report as reports
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.admission import enrol
-from p2p_labeldp.protocol.effects import Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.peer import restart as restoring
 from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import JoinedAs
 
 pytestmark = pytest.mark.processes
@@ -66,7 +66,7 @@ def terms(**changes):
         "gossip_period": 0.2,
         "study": False,
     }
-    return Terms(**{**values, **changes})
+    return RoundParameters(**{**values, **changes})
 
 
 def parties(directory, ports, learner, *, keep, policy=None, label=0, enrolled=(), **terms):
@@ -79,7 +79,7 @@ def parties(directory, ports, learner, *, keep, policy=None, label=0, enrolled=(
         if keep is not None:
             store = keep.enter_context(_closing(open_beside(key, peer_id=ring.peer_id.hex(), **terms)))
         found.append(
-            Party(
+            PeerSetup(
                 keys=ring,
                 coins=coins[i],
                 example=Example(features=(0.1 * i,), label=label if i == 0 else 1),

@@ -18,13 +18,13 @@ from p2p_labeldp import randomness
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import Where, draw_secrets, of_study, peer_specs
+from p2p_labeldp.engines.interface import draw_secrets, of_study, peer_specs
 from p2p_labeldp.errors import ConfigurationError, PeerUnreachable
 from p2p_labeldp.network import tls
 from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines
 
 SERVER, CLIENT = (Keys(randomness.replay(0, i).identity()) for i in range(2))
@@ -106,7 +106,7 @@ async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, stud
         secrets=draw_secrets(study),
         ids=[ring.peer_id for ring in rings],
         places=places,
-        learner=Where(at.peer_id, at.host, at.port),
+        learner=Address(at.peer_id, at.host, at.port),
     )
     await run_peers([of_study(spec, ring) for spec, ring in zip(specs, rings, strict=True)], heard.append, tls=both)
     await serving

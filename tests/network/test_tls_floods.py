@@ -13,7 +13,7 @@ from network.over_http.wire import until
 from network.test_tls import CLIENT, HOST, SERVER, loaded
 from p2p_labeldp.errors import TransportError
 from p2p_labeldp.network.http import CONTENT_TYPE, ROUTE, HttpClient, HttpServer
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 
 FORGED = f"POST {ROUTE} HTTP/1.1\r\nhost: a\r\ncontent-type: {CONTENT_TYPE}\r\ncontent-length: 0\r\n\r\n".encode()
 LOOPS = {"asyncio": None, "uvloop": uvloop.new_event_loop}

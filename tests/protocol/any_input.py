@@ -17,7 +17,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.effects import Observed, Persist, Send
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.machine import StateMachine
 from protocol.little_round import keys
 
 OPAQUE = (Keys, types.ModuleType)
@@ -53,14 +53,14 @@ def snapshot(value, known=None):
 
 def careless(patch):
     """A seeded bug: the state machine remembers replies to requests that it never sent."""
-    hear = Machine._hear
+    hear = StateMachine._hear
 
     def hears(self, send_id, *reply):
         if send_id not in self._sent:
             self._next_send += 1
         return hear(self, send_id, *reply)
 
-    patch.setattr(Machine, "_hear", hears)
+    patch.setattr(StateMachine, "_hear", hears)
 
 
 class AnyInput(RuleBasedStateMachine):

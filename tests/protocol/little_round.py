@@ -11,9 +11,10 @@ from p2p_labeldp.events import Answered, Ended, Flipped
 from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.effects import Address, Persist, Send
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
-from p2p_labeldp.protocol.learner.collector import Collector, State
+from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest
 from p2p_labeldp.protocol.messages import (
     Ask,
@@ -242,7 +243,7 @@ def rostered(*more, opened=OPENED, members=MEMBERS):
     hand.start()
     feed(hand, *(record(i, opened=opened) for i in members), *more)
     hand.run(DEADLINES.join)
-    assert hand.machine.state is State.ROSTERED
+    assert hand.machine.state is CollectorState.ROSTERED
     return hand
 
 

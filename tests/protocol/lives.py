@@ -8,15 +8,16 @@ import msgspec
 
 from p2p_labeldp import randomness
 from p2p_labeldp.auditing.no_repeats import violations
-from p2p_labeldp.engines.interface import Where, of_study, peer_specs
+from p2p_labeldp.engines.interface import of_study, peer_specs
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork, transparent_keys
 from p2p_labeldp.events import Ended, Flipped
-from p2p_labeldp.network.round_outcome import collected
 from p2p_labeldp.protocol import manifest as manifests
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Ask, GetManifest
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.round_outcome import collected
 from p2p_labeldp.randomness import Stream
 
 LEARNER = "learner"
@@ -75,7 +76,7 @@ class Lives:
         self.envelope = manifests.sign(msgspec.structs.replace(terms, nonce=bytes(16)), self.keys)
         self.opened = manifests.open_manifest(self.envelope, keys=self.keys, learner=self.keys.peer_id)
         rings = [transparent_keys(randomness.replay(study.seed, i).identity()) for i in range(len(study))]
-        where = Where(self.keys.peer_id, "learner", 1)
+        where = Address(self.keys.peer_id, "learner", 1)
         places = [(f"peer-{i}", 1) for i in range(len(study))]
         specs = peer_specs(
             study, secrets=[None] * len(study), ids=[ring.peer_id for ring in rings], places=places, learner=where
@@ -109,7 +110,7 @@ class Lives:
                 self.network.at(self.network.now + 0.5, partial(self.start, name))
                 return
             machine = party.peer(self.opened)
-            address = Where(party.keys.peer_id, party.host, party.port).address()
+            address = Address(party.keys.peer_id, party.host, party.port).address()
         self.machines[name] = machine
         self.network.add(machine, address, store=disk)
 

@@ -7,11 +7,12 @@ import msgspec
 
 from p2p_labeldp import events as facts
 from p2p_labeldp import randomness
-from p2p_labeldp.engines.interface import Where, of_study, peer_specs
+from p2p_labeldp.engines.interface import of_study, peer_specs
 from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
@@ -100,7 +101,7 @@ class Scene:
             round_keys=round_keys,
             rng=random.Random(study.seed + 1),
         )
-        where = Where(self.learner, "learner", 1)
+        where = Address(self.learner, "learner", 1)
         self._add(self.collector, where.address(), lambda _: False)
         self.rings = [ring(randomness.replay(study.seed, i).identity()) for i in range(len(study))]
         self.ids = [ring.peer_id for ring in self.rings]
@@ -133,7 +134,7 @@ class Scene:
             return
         peer = self.peers[ordinal] = party.peer(opened)
         peer = self._made(ordinal, peer) or peer
-        me = Where(self.ids[ordinal], spec.host, spec.port).address()
+        me = Address(self.ids[ordinal], spec.host, spec.port).address()
         self._add(peer, me, self.deaf.get(ordinal, lambda _: False))
 
     def lose(self, ordinal, when):

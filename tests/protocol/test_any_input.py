@@ -29,7 +29,7 @@ from p2p_labeldp.protocol.messages import (
     Topic,
 )
 from p2p_labeldp.protocol.peer import peer
-from p2p_labeldp.protocol.peer.exchange_phase import Exchanging
+from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.report import answer_info
 from protocol import little_round as little
 from protocol.any_input import MESSAGE_SENDERS, AnyInput, careless, snapshot
@@ -104,7 +104,7 @@ class PeerUnderAnyInput(AnyInput):
 
     def make(self):
         self.answers = 0
-        self.furthest = peer.State.JOINING
+        self.furthest = peer.PeerState.JOINING
         return little.peer()
 
     def introduce(self):
@@ -134,7 +134,7 @@ class PeerUnderAnyInput(AnyInput):
             assert isinstance(message, Ask)
             assert len(reply.box) == 1 + sealing.OVERHEAD_BYTES
             assert self.facts_of(Flipped)  # recorded before it left
-            assert self.machine.state is peer.State.EXCHANGING
+            assert self.machine.state is peer.PeerState.EXCHANGING
 
     def check(self):
         state = self.machine.state
@@ -142,7 +142,7 @@ class PeerUnderAnyInput(AnyInput):
         assert state.value >= self.furthest.value  # never back
         self.furthest = state
         ends = self.facts_of(Ended)
-        assert len(ends) == (state is peer.State.ENDED)
+        assert len(ends) == (state is peer.PeerState.ENDED)
         for kind in (Asked, Flipped, Ready, Committed, Reported):
             assert len(self.facts_of(kind)) <= 1
         askers = [fact.asker for fact in self.facts_of(Answered)]
@@ -227,7 +227,7 @@ class CollectorUnderAnyInput(AnyInput):
         self.hears(data.draw(self.reports()), sender)
 
 
-CASES = {PeerUnderAnyInput: peer.State, CollectorUnderAnyInput: collector.State}
+CASES = {PeerUnderAnyInput: peer.PeerState, CollectorUnderAnyInput: collector.CollectorState}
 
 
 @pytest.mark.parametrize("machine", CASES)
@@ -247,19 +247,19 @@ def test_an_illegal_input_that_changes_anything_is_found(machine, monkeypatch):
 
 def test_a_peer_that_answers_too_late_is_found(monkeypatch):
     """Control of the conditions that must hold."""
-    answer = Exchanging.reply
+    answer = ExchangePhase.reply
 
     def any_time(self, message, sender, now):
         one = self._peer
         state = one.state
-        if state in (peer.State.CLOSING, peer.State.REPORTING):
-            one.state = peer.State.EXCHANGING
+        if state in (peer.PeerState.CLOSING, peer.PeerState.REPORTING):
+            one.state = peer.PeerState.EXCHANGING
         try:
             return answer(self, message, sender, now)
         finally:
             one.state = state
 
-    monkeypatch.setattr(Exchanging, "reply", any_time)
+    monkeypatch.setattr(ExchangePhase, "reply", any_time)
     with pytest.raises(AssertionError):
         run_state_machine_as_test(PeerThatIsAsked, settings=SETTINGS)
 

@@ -161,7 +161,7 @@ class AveragerUnderAnyInput(AnyInput):
         self.hears(GetManifest("peer", 1), sender)
 
 
-CASES = {ContributorUnderAnyInput: rounds.State, AveragerUnderAnyInput: averaging.State}
+CASES = {ContributorUnderAnyInput: rounds.ContributorState, AveragerUnderAnyInput: averaging.AggregatorState}
 
 
 @pytest.mark.parametrize("machine", CASES)

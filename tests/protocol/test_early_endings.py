@@ -13,8 +13,8 @@ from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Ask, Begin, GetManifest, Probe, RosterReply
-from p2p_labeldp.protocol.peer.exchange_phase import Exchanging
-from p2p_labeldp.protocol.peer.report_phase import Reporting
+from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
+from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from protocol.scenes import Scene
 
 SIZES = 12, 8
@@ -167,14 +167,14 @@ def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_
 ):
     """Without the defence, a peer's exchange ends as soon as it holds an answer."""
     if not defence:
-        take = Exchanging._take_answer
+        take = ExchangePhase._take_answer
 
         def take_and_end(self, reply, reason, now):
             take(self, reply, reason, now)
             if self._peer.part is not None and self._peer.my.exchange.holding:
                 self._peer.hasten_alarm("exchange", now)
 
-        monkeypatch.setattr(Exchanging, "_take_answer", take_and_end)
+        monkeypatch.setattr(ExchangePhase, "_take_answer", take_and_end)
 
     def held_back(message, now):
         return isinstance(message, RosterReply) and now < first + seconds
@@ -203,7 +203,7 @@ def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypa
             if peer.part is not None and len(peer.my.closing.records) >= peer.my.roster.roster.holding_minimum:
                 peer.hasten_alarm("closing", now)
 
-        monkeypatch.setattr(Reporting, "end_closing_early", end_early)
+        monkeypatch.setattr(ReportPhase, "end_closing_early", end_early)
     sizes, terms = (12,), {"tolerated_loss": 0.2}
     played = scene(sizes=sizes, terms=terms)
     played.lose(HELD_BACK, ready_at(scene(sizes=sizes, terms=terms).play()) - 0.05)

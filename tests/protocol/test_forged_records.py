@@ -16,7 +16,7 @@ from p2p_labeldp.events import Outcome, Reason, Rejected
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.directory import KIND, Directory, PeerRecord, sign_record
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
-from p2p_labeldp.protocol.learner.peer_records import Census
+from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Push, Topic
 from protocol.little_round import gathered, keys, record
 from protocol.scenes import Scene
@@ -136,7 +136,7 @@ def test_without_the_comparison_of_clusters_it_is_in_both_rosters(study_of, monk
     def add(self, entry):
         return self._clusters.setdefault(entry.content.cluster, GossipSet()).add(entry)
 
-    monkeypatch.setattr(Census, "add", add)
+    monkeypatch.setattr(PeerRecords, "add", add)
     scene = told(study, a_second_cluster(small), to=small)
     assert all(scene.ids[LIAR] in roster.members for roster in scene.collector.rosters.values())
 
@@ -144,7 +144,7 @@ def test_without_the_comparison_of_clusters_it_is_in_both_rosters(study_of, monk
 def test_without_the_learners_proofs_members_that_know_one_record_refuse_the_roster(study_of, monkeypatch):
     """This is why the roster comes with the proofs."""
     study, small, large = in_two_clusters(study_of)
-    monkeypatch.setattr(Census, "_proofs", property(lambda _: {}, lambda *_: None), raising=False)
+    monkeypatch.setattr(PeerRecords, "_proofs", property(lambda _: {}, lambda *_: None), raising=False)
     scene = told(study, a_second_cluster(small), to=small)
     ends = {scene.ends()[i] for i in small + large if i != LIAR}
     assert (Outcome.REFUSED, Reason.ROSTER_MISMATCH) in ends

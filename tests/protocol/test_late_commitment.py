@@ -140,7 +140,7 @@ def reported_askers(seed=SEED):
     drawn = scenario.draw(seed, "none")
     terms = msgspec.structs.replace(drawn.study.terms, tolerated_loss=0.4)
     drawn = dataclasses.replace(drawn, study=dataclasses.replace(drawn.study, terms=terms))
-    free = scenario.Play(drawn)
+    free = scenario.ScenarioRun(drawn)
     free.verdict()
     asks = collections.defaultdict(list)
     for fact in free._facts:
@@ -151,7 +151,7 @@ def reported_askers(seed=SEED):
     amid = (times[0] + times[1]) / 2
     end = min(fact.at for fact in free._facts if isinstance(fact, Ready))
     stop = Stop(party=mate, start=amid, seconds=end + 0.5 - amid)
-    hostile = scenario.Play(dataclasses.replace(drawn, faults=(stop,)))
+    hostile = scenario.ScenarioRun(dataclasses.replace(drawn, faults=(stop,)))
     hostile.verdict()
     ready = {fact.peer for fact in hostile._facts if isinstance(fact, Ready)}
     mates = {fact.peer: fact.mate for fact in hostile._facts if isinstance(fact, Asked)}

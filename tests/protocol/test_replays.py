@@ -8,8 +8,8 @@ from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, GetRoster, Push, Receipt, Refusal, Report
 from p2p_labeldp.protocol.peer import resampling as exchange
-from p2p_labeldp.protocol.peer.exchange_phase import Exchanging
-from p2p_labeldp.protocol.peer.peer import Peer, State
+from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
+from p2p_labeldp.protocol.peer.peer import Peer, PeerState
 from protocol.scenes import Scene
 
 REPORTED = (Outcome.REPORTED, None)
@@ -107,19 +107,19 @@ def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered
 
 def test_without_the_check_of_phases_a_late_label_request_is_answered(study, monkeypatch):
     """Control of ``test_a_label_request_after_the_exchange_is_too_late``."""
-    answer = Exchanging.reply
+    answer = ExchangePhase.reply
 
     def any_time(self, message, sender, now):
         peer = self._peer
-        if peer.part is None or peer.state is State.EXCHANGING:
+        if peer.part is None or peer.state is PeerState.EXCHANGING:
             return answer(self, message, sender, now)
-        state, peer.state = peer.state, State.EXCHANGING
+        state, peer.state = peer.state, PeerState.EXCHANGING
         try:
             return answer(self, message, sender, now)
         finally:
             peer.state = state
 
-    monkeypatch.setattr(Exchanging, "reply", any_time)
+    monkeypatch.setattr(ExchangePhase, "reply", any_time)
     _, replies = replayed(study, bytes(16), late=8.0)
     assert any(isinstance(reply, Answer) for message, reply in replies if isinstance(message, Ask))
 
@@ -165,7 +165,7 @@ def test_without_the_check_of_phases_a_late_answer_is_kept_and_reported(tolerant
             self._peer.my.exchange.take(reply)
             self._peer.observe(Held(peer=self._peer.name, at=now))
 
-    monkeypatch.setattr(Exchanging, "_take_answer", any_time)
+    monkeypatch.setattr(ExchangePhase, "_take_answer", any_time)
     monkeypatch.setitem(exchange.TRANSITIONS, (exchange.Asking.EMPTY, "box"), exchange.Asking.HOLDING)
     scene = late_answers(tolerant)
     assert VICTIM in {fact.peer for fact in scene.facts(Held)}

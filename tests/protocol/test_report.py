@@ -13,7 +13,7 @@ from p2p_labeldp.protocol import report as reports
 from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Push, Receipt, Refusal, Report, Topic
-from p2p_labeldp.protocol.peer.peer import State
+from p2p_labeldp.protocol.peer.peer import PeerState
 from p2p_labeldp.protocol.report import answer_info
 from protocol.little_round import (
     DEADLINES,
@@ -159,7 +159,7 @@ def reporting(number=1):
     ]
     hand.receive(Push(OPENED.round_id, Topic.CLOSING, tuple(ready)), keys(2).peer_id, DEADLINES.exchange + 1.0)
     hand.run(DEADLINES.closing)
-    assert hand.machine.state is State.REPORTING
+    assert hand.machine.state is PeerState.REPORTING
     assert not hand.sent(Report)
     hand.run(DEADLINES.report)
     (send,) = hand.sent(Report)

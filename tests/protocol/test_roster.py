@@ -13,7 +13,7 @@ from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.messages import Ask, Digest, GetRoster, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.peer import State
+from p2p_labeldp.protocol.peer.peer import PeerState
 from protocol.little_round import (
     DEADLINES,
     LEARNER,
@@ -86,19 +86,19 @@ def test_a_peer_refuses_a_roster(why):
 
 def test_a_peer_accepts_a_valid_roster():
     hand = given(roster())
-    assert hand.machine.state is State.EXCHANGING
+    assert hand.machine.state is PeerState.EXCHANGING
     assert [fact.size for fact in hand.facts(Committed)] == [5]
     hand.run(DEADLINES.exchange - 1)
     assert len(hand.sent(Ask)) == 1
 
 
 def test_a_larger_flip_than_needed_is_accepted():
-    assert given(roster(flip_probability=0.3)).machine.state is State.EXCHANGING
+    assert given(roster(flip_probability=0.3)).machine.state is PeerState.EXCHANGING
 
 
 def test_a_roster_must_have_the_fixed_flip_probability_of_the_manifest():
     opened = open_round(target_epsilon=None, flip_probability=0.2)
-    assert given(roster(opened=opened), opened=opened).machine.state is State.EXCHANGING
+    assert given(roster(opened=opened), opened=opened).machine.state is PeerState.EXCHANGING
     for other in (0.19, 0.21):
         assert given(roster(opened=opened, flip_probability=other), opened=opened).end == POLICY
 
@@ -108,7 +108,7 @@ def test_a_cluster_below_the_minimum_abstains(minimum, expected):
     opened = open_round(minimum_size=minimum)
     hand = given(roster(opened=opened), opened=opened)
     if expected is None:
-        assert hand.machine.state is State.EXCHANGING
+        assert hand.machine.state is PeerState.EXCHANGING
     else:
         assert hand.end == expected
         assert hand.label_is_untouched
@@ -123,7 +123,7 @@ def test_a_cluster_of_two_is_too_small_for_a_minimum_of_three():
 def test_a_roster_can_omit_a_member_whose_record_arrived_after_the_snapshot():
     hand = gathered()
     hand.tell(record(6), now=DEADLINES.join - 0.1)  # the snapshot is half a period before the deadline
-    assert given(roster(), hand=hand).machine.state is State.EXCHANGING
+    assert given(roster(), hand=hand).machine.state is PeerState.EXCHANGING
 
 
 def test_the_members_known_at_the_snapshot_are_stored():
@@ -134,13 +134,13 @@ def test_a_peer_requests_the_missing_record_of_a_member_before_it_accepts_the_ro
     hand = gathered(records=[record(i) for i in (2, 3, 4)])
     before = len(hand.effects)
     given(roster(), hand=hand)
-    assert hand.machine.state is State.COMMITTING
+    assert hand.machine.state is PeerState.COMMITTING
     hand.run(DEADLINES.join + 4.0)
     asked = [e.to for e in hand.effects[before:] if isinstance(e, Send)]
     assert asked
     assert set(asked) <= {address(i) for i in (2, 3, 4)}
     hand.tell(record(5), now=DEADLINES.join + 4.0)
-    assert hand.machine.state is State.EXCHANGING
+    assert hand.machine.state is PeerState.EXCHANGING
 
 
 def test_a_peer_refuses_the_roster_if_a_members_record_never_arrives():
@@ -154,7 +154,7 @@ def test_a_peer_refuses_the_roster_if_a_members_record_never_arrives():
 def test_a_roster_can_omit_a_member_with_contradictory_records():
     hand = gathered()
     hand.tell(record(5, port=7001), now=DEADLINES.join + 1)
-    assert given(roster((1, 2, 3, 4)), hand=hand).machine.state is State.EXCHANGING
+    assert given(roster((1, 2, 3, 4)), hand=hand).machine.state is PeerState.EXCHANGING
 
 
 def test_a_roster_must_not_list_a_member_with_contradictory_records():
@@ -214,7 +214,7 @@ def test_a_peer_that_starts_just_before_them_joins():
     hand.tell(*(record(i) for i in (2, 3, 4, 5)), now=DEADLINES.join - 0.1)
     hand.run(DEADLINES.join + 3.2)
     hand.answer(hand.sent(GetRoster)[0], RosterReply(roster()), DEADLINES.join + 3.2)
-    assert hand.machine.state is State.EXCHANGING
+    assert hand.machine.state is PeerState.EXCHANGING
 
 
 @pytest.mark.parametrize("start", [DEADLINES.exchange, DEADLINES.closing, DEADLINES.report + 100])
@@ -274,7 +274,7 @@ def test_the_rosters_of_an_honest_learner_pass_the_peers_check(size, loss):
 
 def test_a_peer_that_has_accepted_a_roster_ignores_another_one():
     hand = committed()
-    assert hand.machine.state is State.EXCHANGING
+    assert hand.machine.state is PeerState.EXCHANGING
     assert len(hand.sent(GetRoster)) == 1
     assert hand.machine.opened is OPENED
 
@@ -317,14 +317,14 @@ def test_a_peer_refuses_for_three_classes_a_flip_that_is_enough_only_for_two(mon
     assert hand.label_is_untouched
     fits = rosters.fits
     monkeypatch.setattr(rosters, "fits", lambda *asked: fits(*asked[:-1], 2))  # the control: classes not counted
-    assert given_for_three(FLIP).machine.state is State.EXCHANGING
+    assert given_for_three(FLIP).machine.state is PeerState.EXCHANGING
 
 
 def test_a_peer_takes_part_for_three_classes_in_what_they_have_to_flip_and_in_a_fixed_flip():
     flip = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05, num_classes=3).flip_probability
-    assert given_for_three(flip).machine.state is State.EXCHANGING
+    assert given_for_three(flip).machine.state is PeerState.EXCHANGING
     fixed = {"target_epsilon": None, "flip_probability": 0.3}
-    assert given_for_three(0.3, **fixed).machine.state is State.EXCHANGING
+    assert given_for_three(0.3, **fixed).machine.state is PeerState.EXCHANGING
 
 
 @pytest.mark.parametrize("flip", [0.0, 5e-324, 1e-310, 1e-300, math.nan, 0.67])

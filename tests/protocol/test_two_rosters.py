@@ -10,7 +10,7 @@ from p2p_labeldp.events import Outcome, Reason, Rejected, Reported
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip import ready_records as closing
 from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.peer import State
+from p2p_labeldp.protocol.peer.peer import PeerState
 from protocol.little_round import DEADLINES, OPENED, committed, keys, open_round
 from protocol.little_round import roster as signed
 from protocol.peer.test_peer import STAGES
@@ -80,7 +80,7 @@ def test_a_proof_ends_the_round_of_its_recipient_and_is_passed_on():
     assert hand.sent(Contradiction) == told
 
 
-@pytest.mark.parametrize("state", [state for state in STAGES if state is not State.REPORTING])
+@pytest.mark.parametrize("state", [state for state in STAGES if state is not PeerState.REPORTING])
 def test_a_proof_ends_the_round_of_a_peer_in_any_state(state):
     make, now = STAGES[state]
     hand = make()
@@ -91,10 +91,10 @@ def test_a_proof_ends_the_round_of_a_peer_in_any_state(state):
 
 
 def test_a_proof_after_the_report_is_passed_on_and_the_receipt_still_counts():
-    make, now = STAGES[State.REPORTING]
+    make, now = STAGES[PeerState.REPORTING]
     hand = make()
     hand.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, now)
-    assert hand.machine.state is State.REPORTING
+    assert hand.machine.state is PeerState.REPORTING
     assert hand.sent(Contradiction)
 
 

@@ -226,7 +226,7 @@ OPENERS = {
         data, keys=LEARNER, opened=dataclasses.replace(OPENED, learner=keys(1).peer_id), cluster=0
     ),
     admission.KIND: lambda data: admission.signer_of(data, LEARNER),
-    closing.KIND: lambda data: closing.Closing(roster=open_roster(), keys=LEARNER)._open(data),
+    closing.KIND: lambda data: closing.ReadyRecords(roster=open_roster(), keys=LEARNER)._open(data),
 }
 SHORT = st.binary(max_size=31)  # a list of one id is an enrolment, which anybody may sign
 PAYLOADS = st.one_of(

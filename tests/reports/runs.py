@@ -22,7 +22,7 @@ from p2p_labeldp.events import (
     Signed,
     Tallied,
 )
-from p2p_labeldp.reports.html.saved_run import KeptRun, add_up
+from p2p_labeldp.reports.html.saved_run import SavedRun, add_up
 from p2p_labeldp.results.result import Accuracy, ClusterResult, Result, ViewResult
 
 CONFIG = {
@@ -87,7 +87,7 @@ def facts(mates, labels):
 
 def kept(result=PRIVATE, *, happened=None, name="one", **config):
     facts_of = facts(IDS, [0, 1] * 3) if happened is None else happened
-    return KeptRun(name=name, result=result, config={**CONFIG, **config}, happened=add_up(facts_of))
+    return SavedRun(name=name, result=result, config={**CONFIG, **config}, happened=add_up(facts_of))
 
 
 def changed(**changes):

@@ -31,7 +31,7 @@ from p2p_labeldp.events import (
 from p2p_labeldp.mechanisms import resampling
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.peer import resampling as exchange
-from p2p_labeldp.protocol.peer.report_phase import Reporting
+from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from p2p_labeldp.reports.adversary_view import parse_adversary, view
 
 SIZES = (5, 12)
@@ -206,7 +206,7 @@ def test_other_selected_members_do_not_change_the_view_of_the_learner(study, mon
 
 def test_the_comparison_detects_reports_in_the_order_of_selected_members(study, monkeypatch):
     """The positive control: the time of a report reveals the selected member."""
-    study, on_closing = one_label(study), Reporting.on_closing_deadline
+    study, on_closing = one_label(study), ReportPhase.on_closing_deadline
 
     def hasty(self, now):
         on_closing(self, now)
@@ -214,7 +214,7 @@ def test_the_comparison_detects_reports_in_the_order_of_selected_members(study, 
         if "report" in peer._alarms:
             peer.set_alarm("report", now + 0.01 * peer.name_of(peer.my.exchange.mate))
 
-    monkeypatch.setattr(Reporting, "on_closing_deadline", hasty)
+    monkeypatch.setattr(ReportPhase, "on_closing_deadline", hasty)
     before = played(study)
     drawing_others(monkeypatch)
     assert seen(before, "learner") != seen(played(study), "learner")

@@ -6,7 +6,7 @@ import pytest
 
 from p2p_labeldp import config
 from p2p_labeldp.accounting import planning, shuffle
-from p2p_labeldp.network.round_outcome import CollectedRoster
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import round_guarantees as promise
 
 CONFIG = config.from_mapping({"data": {"name": "digits"}, "mechanism": {"target_epsilon": 1.0}})

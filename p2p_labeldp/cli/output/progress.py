@@ -91,10 +91,6 @@ class ProgressLine:
         return f"of {self._peers} peers: {counted or 'none has joined'}"
 
 
-Watcher = ProgressLine
-"""Name of ``ProgressLine`` in version 0.1."""
-
-
 class Several:
     """Passes progress on to several receivers. None is skipped."""
 

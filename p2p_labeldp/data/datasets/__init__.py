@@ -17,4 +17,4 @@ from __future__ import annotations
 from p2p_labeldp.data.datasets.images import Images, read_images
 from p2p_labeldp.data.datasets.split import SYNTHETIC_PEERS, Split, known, label_space_of, load
 
-__all__ = ["load", "known", "label_space_of", "Split", "SYNTHETIC_PEERS", "read_images", "Images"]
+__all__ = ["SYNTHETIC_PEERS", "Images", "Split", "known", "label_space_of", "load", "read_images"]

@@ -32,10 +32,6 @@ class FileState(Enum):
     MISSING = "missing"
 
 
-State = FileState
-"""Name of ``FileState`` in version 0.1."""
-
-
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Found:
     """Result of looking for a file.

@@ -17,23 +17,23 @@ from p2p_labeldp.data.user_tables.column_readings import NewRows, TableReading
 from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
 from p2p_labeldp.data.user_tables.feature_columns import Choices
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable
-from p2p_labeldp.data.user_tables.table import NAME, Look, OwnTable, from_arrays, load, look
+from p2p_labeldp.data.user_tables.table import NAME, Look, UserTable, from_arrays, load, look
 from p2p_labeldp.data.user_tables.table_files import ENDINGS, read
 
 __all__ = [
+    "ENDINGS",
+    "NAME",
+    "Choices",
+    "ColumnSummary",
+    "Finding",
+    "Look",
+    "NewRows",
+    "TableReading",
+    "UnsettledTable",
+    "UserTable",
+    "diagnostics",
+    "from_arrays",
     "load",
     "look",
     "read",
-    "from_arrays",
-    "diagnostics",
-    "OwnTable",
-    "Look",
-    "Choices",
-    "NAME",
-    "ENDINGS",
-    "TableReading",
-    "NewRows",
-    "ColumnSummary",
-    "Finding",
-    "UnsettledTable",
 ]

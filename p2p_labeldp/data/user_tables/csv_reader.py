@@ -24,7 +24,7 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_layout import SAMPLE, Header, header_of, table_of
 from p2p_labeldp.errors import ConfigurationError
 
-__all__ = ["read", "parse", "Rows", "SEPARATORS", "FIELD", "MAX_BYTES"]
+__all__ = ["FIELD", "MAX_BYTES", "SEPARATORS", "Rows", "parse", "read"]
 
 SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
 _PART = 500  # records that are parsed at once

@@ -24,18 +24,18 @@ from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 
 __all__ = [
-    "Choices",
-    "Features",
-    "features",
-    "examine",
-    "check_column",
-    "is_missing",
-    "Floats",
-    "MISSING",
-    "MAX_MISSING",
     "MAX_CATEGORIES",
     "MAX_FEATURES",
+    "MAX_MISSING",
     "MAX_NUMBER",
+    "MISSING",
+    "Choices",
+    "Features",
+    "Floats",
+    "check_column",
+    "examine",
+    "features",
+    "is_missing",
 ]
 
 MAX_MISSING = 0.3

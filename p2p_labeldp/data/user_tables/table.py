@@ -29,7 +29,7 @@ MIN_ROWS = 10
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class OwnTable:
+class UserTable:
     """A user's table, read.
 
     Args:
@@ -99,7 +99,7 @@ class Look:
     label: str | None
     columns: tuple[ColumnSummary, ...]
     findings: tuple[Finding, ...]
-    table: OwnTable | None = None
+    table: UserTable | None = None
 
     @property
     def questions(self) -> tuple[Finding, ...]:
@@ -111,7 +111,7 @@ class Look:
         return look_at(self.rows, label=self.label, choices=choices)
 
 
-def load(path: str | Path, *, label: str, choices: Choices | None = None) -> OwnTable:
+def load(path: str | Path, *, label: str, choices: Choices | None = None) -> UserTable:
     """Reads a table.
 
     Args:
@@ -183,7 +183,7 @@ def _looked(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
     )
     if result.questions or space is None:
         return result
-    table = OwnTable(
+    table = UserTable(
         features=found.matrix() if has_label.all() else found.matrix()[has_label],
         labels=about_labels.indices[has_label].astype(np.uint8),
         label_space=space,
@@ -196,7 +196,7 @@ def _looked(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
     return replace(result, table=table)
 
 
-def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tuple[str, ...] | None = None) -> OwnTable:
+def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tuple[str, ...] | None = None) -> UserTable:
     """Reads what scikit-learn takes: X of shape (n, d) and y of shape (n,).
 
     Args:
@@ -232,7 +232,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     if not (np.abs(table) < MAX_NUMBER).all():
         raise ConfigurationError("a value is missing or infinite; fill it in, or give a frame", field="X")
     has_label = told >= 0
-    return OwnTable(
+    return UserTable(
         features=np.ascontiguousarray(table[has_label]),
         labels=told[has_label].astype(np.uint8),
         label_space=label_space,

@@ -13,7 +13,7 @@ from typing import Protocol
 
 from p2p_labeldp.engines.fault_simulation.faults import AnyFault, Duplication, Latency, Loss, Partition, Reordering
 from p2p_labeldp.engines.virtual import DEFAULT_LATENCY, Machine, VirtualNetwork
-from p2p_labeldp.events import Fact
+from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist, Send
 from p2p_labeldp.protocol.messages import AnyMessage, Message
@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.messages import AnyMessage, Message
 MAX_LATENCY = 60.0  # seconds, longer than every timeout; a Pareto distribution has no maximum
 
 
-class Watcher(Protocol):
+class FaultWatcher(Protocol):
     """Observes all parties of a round, and decides when they crash."""
 
     def dies(self, party: bytes, effect: Effect) -> str | None:
@@ -32,7 +32,7 @@ class Watcher(Protocol):
         """Called when a party has crashed."""
         ...
 
-    def happened(self, party: bytes, fact: Fact) -> None:
+    def happened(self, party: bytes, fact: Event) -> None:
         """Called with each event that a party persists or observes."""
         ...
 
@@ -54,7 +54,7 @@ class _Process:
     __slots__ = ("address", "blocked_until", "disk_seconds", "draining", "machine", "skew", "store", "timer", "waiting")
 
     def __init__(
-        self, machine: Machine, address: Address, store: Callable[[Fact], None], skew: float, disk_seconds: float
+        self, machine: Machine, address: Address, store: Callable[[Event], None], skew: float, disk_seconds: float
     ) -> None:
         self.machine = machine
         self.address = address
@@ -78,7 +78,7 @@ class FaultyNetwork(VirtualNetwork):
     """
 
     def __init__(
-        self, *, rng: random.Random, faults: Iterable[AnyFault], places: dict[int, bytes], watcher: Watcher
+        self, *, rng: random.Random, faults: Iterable[AnyFault], places: dict[int, bytes], watcher: FaultWatcher
     ) -> None:
         super().__init__(rng=rng)
         self.tampers: dict[bytes, Tamper] = {}
@@ -104,7 +104,7 @@ class FaultyNetwork(VirtualNetwork):
         machine: Machine,
         address: Address,
         *,
-        store: Callable[[Fact], None],
+        store: Callable[[Event], None],
         skew: float = 0.0,
         disk_seconds: float = 0.0,
     ) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from p2p_labeldp.events import Fact, Flipped
+from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.protocol import stored_events as kept
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.stored_events import (
@@ -22,10 +22,10 @@ class MemoryStore:
     """Call it with each event to store. It survives the crashes of its peer or learner."""
 
     def __init__(self) -> None:
-        self._log: list[Fact] = []
+        self._log: list[Event] = []
         self._releases: list[Flipped | Summed] = []
 
-    def facts(self) -> list[Fact]:
+    def facts(self) -> list[Event]:
         """The events of the log, the oldest first."""
         return list(self._log)
 
@@ -33,7 +33,7 @@ class MemoryStore:
         """All releases of labels so far."""
         return Ledger(self._releases)
 
-    def __call__(self, fact: Fact) -> None:
+    def __call__(self, fact: Event) -> None:
         """Stores an event if a restart needs it, and erases events that are no longer needed.
 
         Raises:
@@ -62,6 +62,3 @@ class MemoryStore:
 
     def _joined(self) -> bytes | None:
         return next((fact.round_id for fact in reversed(self._log) if isinstance(fact, JoinedAs)), None)
-
-
-Disk = MemoryStore  # its former name

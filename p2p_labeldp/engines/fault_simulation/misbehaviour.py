@@ -80,9 +80,6 @@ def arrange(play: ScenarioRun, lie: Lie, rng: random.Random) -> None:
     getattr(malicious, lie.how)()
 
 
-tell = arrange  # its former name
-
-
 def _change_replies(
     play: ScenarioRun, party: bytes, tamper: Callable[[AnyMessage, bytes, Message | None], Message | None]
 ) -> None:
@@ -135,7 +132,7 @@ class _MaliciousPeer:
         features = (self.rng.random(),) * self.play.cast.opened.clustering.dimension
         sealed = self.keys.seal(
             manifest.round_key,
-            msgspec.msgpack.encode(reports.Content(features, box)),
+            msgspec.msgpack.encode(reports.ReportContent(features, box)),
             info=reports.report_info(place, roster.digest, self.keys.peer_id),
         )
         self._send(self.play.cast.learner.peer_id, Report(place, roster.digest, sealed))

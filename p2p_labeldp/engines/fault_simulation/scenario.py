@@ -18,23 +18,23 @@ from p2p_labeldp.engines.fault_simulation import misbehaviour, presets
 from p2p_labeldp.engines.fault_simulation.faults import LEARNER, STRANGER, AnyFault, Crash, Lie, Skew, SlowDisk, Stop
 from p2p_labeldp.engines.fault_simulation.faulty_network import FaultyNetwork
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
-from p2p_labeldp.engines.interface import Study, of_study
+from p2p_labeldp.engines.interface import LocalRound, of_study
 from p2p_labeldp.engines.virtual import cast, joins_at
 from p2p_labeldp.errors import LabelDPError, ProtocolError
-from p2p_labeldp.events import Ended, Fact, Name, Outcome, Reason
-from p2p_labeldp.network.peer_setup import Party
-from p2p_labeldp.network.round_outcome import collected
-from p2p_labeldp.network.round_parameters import Terms
+from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol import report, roster, timetable
 from p2p_labeldp.protocol import stored_events as kept
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, GetManifest, ManifestReply, Receipt, Report
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.round_outcome import collected
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import MAX_SEED, Stream
 
@@ -58,7 +58,7 @@ class Scenario:
     """
 
     seed: int
-    study: Study
+    study: LocalRound
     faults: tuple[AnyFault, ...]
 
 
@@ -79,9 +79,6 @@ class ScenarioResult(msgspec.Struct, frozen=True, kw_only=True):
     scenarios, the distances must be uniform."""
 
 
-Verdict = ScenarioResult  # its former name
-
-
 def _generator(seed: int, ordinal: int) -> random.Random:
     return random.Random(randomness.word(seed, Stream.FAULTS, ordinal, 0))  # noqa: S311  scenarios can be repeated
 
@@ -100,7 +97,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     clustering = Clustering(
         mean=np.zeros(2), scale=np.ones(2), centroids=centroids, cluster_of_centroid=np.arange(len(sizes))
     )
-    terms = Terms(
+    terms = RoundParameters(
         classes=("no", "yes"),
         clustering=clustering.to_payload(),
         target_epsilon=None,
@@ -112,7 +109,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
         study=True,
         quorum=peers if early_endings else 0,
     )
-    study = Study(
+    study = LocalRound(
         terms=terms,
         features=features,
         labels=np.array([rng.randrange(2) for _ in range(peers)]),
@@ -142,8 +139,8 @@ class ScenarioRun:
         self._disks = {party: MemoryStore() for party in (LEARNER, *range(len(study)))}
         self._starts = dict.fromkeys(self._disks, 0)
         self._moves = dict.fromkeys(self._disks, 0)
-        self._machines: dict[int, Machine] = {}
-        self._facts: list[Fact] = []
+        self._machines: dict[int, StateMachine] = {}
+        self._facts: list[Event] = []
         self._asks: list[tuple[Name, Name, bytes]] = []
         self._answers: list[Given] = []
         self._reports: list[tuple[Name, bytes]] = []
@@ -162,7 +159,7 @@ class ScenarioRun:
         assert isinstance(machine, Collector)
         return machine
 
-    def verdict(self) -> Verdict:
+    def verdict(self) -> ScenarioResult:
         """Runs the round and returns the result."""
         raised = []
         rng = _generator(self._scenario.seed, LIARS)
@@ -209,7 +206,7 @@ class ScenarioRun:
 
     def _start(self, party: int) -> None:
         life = self._starts[party] + 1
-        machine: Machine
+        machine: StateMachine
         late = 0.0
         if party == LEARNER:
             machine, address = self._restored(), self.cast.learner
@@ -243,7 +240,7 @@ class ScenarioRun:
             disk_seconds=sum(one.seconds for one in faults if isinstance(one, SlowDisk) and one.party == party),
         )
 
-    def _party(self, party: int, life: int) -> Party:
+    def _party(self, party: int, life: int) -> PeerSetup:
         """Returns the setup of a peer. Each start has new randomness, so only stored events can repeat a choice."""
         who = of_study(self.cast.specs[party], self.cast.rings[party])
         who = replace(who, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
@@ -286,7 +283,7 @@ class ScenarioRun:
         if crash.away is not None:
             self.network.at(self.network.now + crash.away, partial(self._start, number))
 
-    def happened(self, party: bytes, fact: Fact) -> None:
+    def happened(self, party: bytes, fact: Event) -> None:
         """Records an event."""
         name = self._name(party)
         self._facts.append(fact)
@@ -403,9 +400,6 @@ class ScenarioRun:
             delta=accepted.roster.delta,
             holding_minimum=accepted.roster.holding_minimum,
         )
-
-
-Play = ScenarioRun  # its former name
 
 
 def play(scenario: Scenario) -> ScenarioResult:

@@ -12,7 +12,7 @@ from p2p_labeldp.engines.fault_simulation import scenario
 from p2p_labeldp.engines.fault_simulation.faults import LEARNER, Crash
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioRun
 from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.network.peer_setup import Party
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Confirmations, Deal, Dealers, Report, Summands
 from p2p_labeldp.protocol.stored_events import Summed
@@ -56,7 +56,7 @@ class SumScenarioRun(ScenarioRun):
         )  # messages that must be the same whenever they are sent
         self._broken: list[str] = []
 
-    def _party(self, party: int, life: int) -> Party:
+    def _party(self, party: int, life: int) -> PeerSetup:
         """A restarted peer derives its masks again from the secret in its key file."""
         return replace(super()._party(party, life), coins=self.cast.specs[party].coins())
 

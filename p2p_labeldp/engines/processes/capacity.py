@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from p2p_labeldp.engines import phase_lengths as pace
-from p2p_labeldp.engines.processes.machine_limits import Limits
+from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 
 PEER_BYTES = 10_800_000  # private memory and page tables (10.0 MB), and the kernel's other data of a process
@@ -38,7 +38,7 @@ class Capacity:
     round_seconds: float
 
 
-def of(limits: Limits) -> Capacity:
+def of(limits: MachineLimits) -> Capacity:
     """Computes the maximum number of peer processes within these limits."""
     by = {"addresses": max(limits.addresses, 0)}
     if limits.memory is not None:

@@ -14,7 +14,7 @@ import select
 from collections.abc import Iterable, Iterator
 
 from p2p_labeldp import events as facts
-from p2p_labeldp.events import Exchanged, Fact, Met
+from p2p_labeldp.events import Event, Exchanged, Met
 
 WAIT_SECONDS = 0.1  # longest delay of a delayed event
 DELAYED = (Exchanged, Met)
@@ -22,7 +22,7 @@ FIRST, MIDDLE, LAST = b"<", b"-", b">"
 PIECE_BYTES = select.PIPE_BUF - 32  # process ids have 10 digits or fewer
 
 
-class FactPipe:
+class EventPipe:
     """Writes events as JSON lines. Call it with each event, while an event loop runs.
 
     An event is written before its peer continues, so it is not lost if the process crashes. The exceptions are events
@@ -38,7 +38,7 @@ class FactPipe:
         self._waiting = b""
         self._timer: asyncio.TimerHandle | None = None
 
-    def __call__(self, fact: Fact) -> None:
+    def __call__(self, fact: Event) -> None:
         line = facts.encode(fact) + b"\n"
         if len(line) > select.PIPE_BUF:
             self.flush()
@@ -71,7 +71,7 @@ def _pieces(line: bytes) -> Iterator[bytes]:
         yield b"%d%s%s\n" % (os.getpid(), kind, line[start : start + PIECE_BYTES])
 
 
-def told(lines: Iterable[bytes]) -> Iterator[Fact]:
+def told(lines: Iterable[bytes]) -> Iterator[Event]:
     """Decodes the events from the lines of the pipe.
 
     A first piece replaces earlier pieces with the same process id. Their writer was killed before its last piece.

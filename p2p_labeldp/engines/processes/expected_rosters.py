@@ -13,7 +13,7 @@ import numpy as np
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.interface import Study
+from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.protocol import roster
 
 
@@ -39,7 +39,7 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
             roster.fits(plan.size, plan.holding_minimum, plan.flip_probability, self.target_epsilon, plan.num_classes)
 
 
-def expected_rosters(study: Study) -> ExpectedRosters | None:
+def expected_rosters(study: LocalRound) -> ExpectedRosters | None:
     """Plans the rosters that a run has if all its peers join. None if there is no flip probability to plan."""
     terms = study.terms
     if terms.target_epsilon is None or terms.masking is not None:

@@ -15,13 +15,13 @@ import msgspec
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.interface import PeerSpec, Played, Study, coins_of, draw_secrets, peer_specs
+from p2p_labeldp.engines.interface import EngineResult, LocalRound, PeerSpec, coins_of, draw_secrets, peer_specs
 from p2p_labeldp.engines.processes import loopback_addresses as addresses
 from p2p_labeldp.engines.processes.expected_rosters import expected_rosters
 from p2p_labeldp.engines.processes.supervisor import OnFact, conduct, handed_over
-from p2p_labeldp.events import Ended, Fact
-from p2p_labeldp.network.round_outcome import Collected
+from p2p_labeldp.events import Ended, Event
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.round_outcome import Collected
 
 IDLE_START_SECONDS, IDLE_START_SECONDS_A_PEER = 1.0, 0.012  # duration of the start on two idle cores
 MAX_SLOW_DOWN = 4.0
@@ -29,7 +29,7 @@ JOIN_PATIENCE = 3.0  # joining ends when all are there; the last moment is so mu
 OVERTIME_SECONDS = 60.0  # after the last deadline, until the launcher stops silent peers
 
 
-def play(study: Study, *, on_fact: OnFact = lambda _fact: None) -> Played:
+def play(study: LocalRound, *, on_fact: OnFact = lambda _fact: None) -> EngineResult:
     """Runs one round with real processes.
 
     Args:
@@ -52,7 +52,7 @@ def play(study: Study, *, on_fact: OnFact = lambda _fact: None) -> Played:
         on_fact=on_fact,
         prepare=lambda: expected_rosters(study),
     )
-    return Played(
+    return EngineResult(
         facts=heard.facts,
         collected=handed_over(heard.handed_over, Collected),
         messages=heard.messages,
@@ -61,7 +61,7 @@ def play(study: Study, *, on_fact: OnFact = lambda _fact: None) -> Played:
     )
 
 
-def _order(study: Study, waited: float) -> tuple[bytes, float]:
+def _order(study: LocalRound, waited: float) -> tuple[bytes, float]:
     """Returns the learner's data and the time to wait for silent peers. After a slow start, the phases are longer.
 
     A start can be fast and the joining slow, for example on a cold disk. Peers that miss its end refuse the round, so
@@ -76,14 +76,14 @@ def _order(study: Study, waited: float) -> tuple[bytes, float]:
     return msgspec.msgpack.encode((terms, expected_rosters(study))), terms.deadlines.report + OVERTIME_SECONDS
 
 
-def _specs(study: Study, block: addresses.Block, learner: Address) -> list[PeerSpec]:
+def _specs(study: LocalRound, block: addresses.Block, learner: Address) -> list[PeerSpec]:
     drawn = draw_secrets(study)
     ids = [Keys(coins_of(study.seed, i, secret).identity()).peer_id for i, secret in enumerate(drawn)]
     places = [block.address(i + 1) for i in range(len(study))]
     return peer_specs(study, secrets=drawn, ids=ids, places=places, learner=learner)
 
 
-def _phases(events: list[Fact]) -> dict[str, float]:
+def _phases(events: list[Event]) -> dict[str, float]:
     """Returns the actual length of each phase, from the events of the peers."""
     marks = {"join": facts.Committed, "exchange": facts.Ready, "closing": facts.Reported, "report": Ended}
     if any(isinstance(fact, facts.SumEnded) for fact in events):

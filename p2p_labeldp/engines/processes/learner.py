@@ -19,13 +19,13 @@ import msgspec
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.processes import parent_death as lifeline
-from p2p_labeldp.engines.processes.event_pipe import FactPipe
+from p2p_labeldp.engines.processes.event_pipe import EventPipe
 from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters
 from p2p_labeldp.network import event_loop as loops
 from p2p_labeldp.network.learner import serve
-from p2p_labeldp.network.round_outcome import Collected
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.round_outcome import Collected
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 MANY = 1000  # has no effect any more
 
@@ -36,7 +36,7 @@ def main() -> int:
     lifeline.tie(parent)
     lifeline.raise_descriptor_limit()
     host, port = sys.argv[3], int(sys.argv[4])
-    pipe = FactPipe(facts_fd)
+    pipe = EventPipe(facts_fd)
 
     async def run() -> Collected:
         stopped = asyncio.Event()
@@ -60,9 +60,9 @@ def main() -> int:
     return 0
 
 
-async def _read_terms() -> Terms:
+async def _read_terms() -> RoundParameters:
     data = await asyncio.get_running_loop().run_in_executor(None, sys.stdin.buffer.read)
-    terms, expected = msgspec.msgpack.decode(data, type=tuple[Terms, ExpectedRosters | None])
+    terms, expected = msgspec.msgpack.decode(data, type=tuple[RoundParameters, ExpectedRosters | None])
     if expected is not None:
         expected.take_over()
     return terms

@@ -27,7 +27,7 @@ _V1_UNLIMITED = 1 << 60  # version 1 says "no limit" with a number near 2^63
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Limits:
+class MachineLimits:
     """Available resources. None if unknown.
 
     Args:
@@ -54,13 +54,13 @@ class Limits:
     clock_error_seconds: float | None
 
 
-def read(root: Path = Path("/")) -> Limits:
+def read(root: Path = Path("/")) -> MachineLimits:
     """Reads the current limits."""
     memory = [(_available(root), "machine"), *_memory_of_groups(root)]
     processes = [(_processes(root), "machine"), *_processes_of_groups(root)]
     least, of = min(((n, of) for n, of in memory if n is not None), default=(None, "unknown"))
     fewest, fewest_of = min(((n, of) for n, of in processes if n is not None), default=(None, "unknown"))
-    return Limits(
+    return MachineLimits(
         memory=least,
         memory_of=of,
         processes=fewest,

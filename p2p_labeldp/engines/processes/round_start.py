@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import IO
 
-from p2p_labeldp.events import Fact, Listening
+from p2p_labeldp.events import Event, Listening
 
 START_SECONDS, START_SECONDS_A_PEER = 60.0, 0.2  # then the round opens without the peers that do not listen yet
 END_SECONDS = 30.0  # for the learner to send its data
@@ -48,7 +48,7 @@ class Opening:
         self._open = False
         self._timer = _later(START_SECONDS + START_SECONDS_A_PEER * peers, self.open)
 
-    def hear(self, fact: Fact) -> None:
+    def hear(self, fact: Event) -> None:
         """Counts the peers that listen."""
         if isinstance(fact, Listening):
             self._listening += 1

@@ -3,9 +3,9 @@
     python -m p2p_labeldp.engines.processes.single_party learner HOST PORT < terms
     python -m p2p_labeldp.engines.processes.single_party peer SEED < spec
 
-``terms`` is a ``Terms`` and ``spec`` a ``PeerSpec``, both as MessagePack. The learner writes its address as one line,
-``id@host:port``. It opens the round after SIGUSR1; send this signal when all peers listen. Events go to standard output
-as one JSON object per line. Both listen on all addresses of their host.
+``terms`` is a ``RoundParameters`` and ``spec`` a ``PeerSpec``, both as MessagePack. The learner writes its address as
+one line, ``id@host:port``. It opens the round after SIGUSR1; send this signal when all peers listen. Events go to
+standard output as one JSON object per line. Both listen on all addresses of their host.
 
 The round is the same as with any other engine and the same seed. It has no privacy.
 """
@@ -22,11 +22,11 @@ from p2p_labeldp import events as facts
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.interface import PeerSpec, of_study
-from p2p_labeldp.events import Fact
+from p2p_labeldp.events import Event
 from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 EVERYWHERE = "0.0.0.0"  # noqa: S104  nothing else runs on this host
 
@@ -35,7 +35,7 @@ def main() -> int:
     """Runs the peer or learner until its round ends."""
     match sys.argv[1:]:
         case ["learner", host, port] if port.isdigit():
-            terms = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=Terms)
+            terms = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=RoundParameters)
             asyncio.run(_learner(terms, host, int(port)))
         case ["peer", seed] if seed.isdigit():
             spec = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=PeerSpec)
@@ -46,13 +46,13 @@ def main() -> int:
     return 0
 
 
-async def _learner(terms: Terms, host: str, port: int) -> None:
+async def _learner(terms: RoundParameters, host: str, port: int) -> None:
     told, stopped = asyncio.Event(), asyncio.Event()
     loop = asyncio.get_running_loop()
     loop.add_signal_handler(signal.SIGUSR1, told.set)
     loop.add_signal_handler(signal.SIGTERM, stopped.set)
 
-    async def when_told() -> Terms:
+    async def when_told() -> RoundParameters:
         await told.wait()
         return terms
 
@@ -69,7 +69,7 @@ async def _peer(spec: PeerSpec) -> None:
     await run_peers([of_study(spec, keys, bind=EVERYWHERE)], _say, stopped=stopped)
 
 
-def _say(fact: Fact) -> None:
+def _say(fact: Event) -> None:
     sys.stdout.buffer.write(facts.encode(fact) + b"\n")
     sys.stdout.buffer.flush()
 

@@ -26,17 +26,17 @@ from p2p_labeldp.engines.processes.event_pipe import told
 from p2p_labeldp.engines.processes.round_start import END_SECONDS, Opening, Order
 from p2p_labeldp.engines.processes.zygote import PREPARATION, send_batch
 from p2p_labeldp.errors import TransportError
-from p2p_labeldp.events import Ended, Fact, Outcome, Reason, Traffic
+from p2p_labeldp.events import Ended, Event, Outcome, Reason, Traffic
 from p2p_labeldp.protocol.address import Address
 
 PIPE_BYTES = 1 << 20
 
 T = TypeVar("T")
-OnFact = Callable[[Fact], None]
+OnFact = Callable[[Event], None]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Heard:
+class ProcessOutput:
     """Results of the processes of a round.
 
     Args:
@@ -47,7 +47,7 @@ class Heard:
         bytes: Their size.
     """
 
-    facts: list[Fact]
+    facts: list[Event]
     handed_over: bytes
     opened: float
     messages: int
@@ -65,7 +65,7 @@ def conduct(
     packed: int,
     on_fact: OnFact,
     prepare: Callable[[], msgspec.Struct | None] = lambda: None,
-) -> Heard:
+) -> ProcessOutput:
     """Starts a learner and a zygote, sends them their data, and collects events until the last process has ended.
 
     Args:
@@ -110,7 +110,7 @@ def conduct(
             threading.Thread(target=_feed, args=(batches, prepare, specs, where, packed), daemon=True).start()
             threading.Thread(target=_stop_after, args=(forking, learning), daemon=True).start()
             handed_over = _Reader(learning.stdout, then=opening.without_learner)
-            events: list[Fact] = []
+            events: list[Event] = []
             running = peers
             for fact in told(incoming):  # ends when all processes that can write to the pipe have ended
                 events.append(fact)
@@ -135,7 +135,7 @@ def conduct(
     ended = {fact.peer for fact in events if isinstance(fact, Ended)}
     events += [Ended(peer=i, outcome=Outcome.FAILED, reason=Reason.CRASHED) for i in range(peers) if i not in ended]
     traffic = [fact for fact in events if isinstance(fact, Traffic)]
-    return Heard(
+    return ProcessOutput(
         facts=events,
         handed_over=data,
         opened=opening.at,

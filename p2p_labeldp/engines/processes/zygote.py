@@ -30,18 +30,18 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.interface import PeerSpec, Study, of_study
+from p2p_labeldp.engines.interface import LocalRound, PeerSpec, of_study
 from p2p_labeldp.engines.processes import parent_death as lifeline
-from p2p_labeldp.engines.processes.event_pipe import FactPipe
+from p2p_labeldp.engines.processes.event_pipe import EventPipe
 from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters
 from p2p_labeldp.network import event_loop as loops
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.network.http import HttpClient, HttpServer
-from p2p_labeldp.network.peer_setup import Party
+from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.network.round_parameters import Terms
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 WARM_PEERS, WARM_ROUNDS = 12, 20  # the interpreter rewrites a function's bytecode after some eight calls
 NICENESS = 5  # of peers, so that the zygote and the learner still get CPU time
@@ -117,7 +117,7 @@ def warm_up() -> None:
     """
     row = np.zeros((1, 2))
     clustering = Clustering(mean=row[0], scale=row[0] + 1, centroids=row, cluster_of_centroid=np.zeros(1, np.int64))
-    terms = Terms(
+    terms = RoundParameters(
         classes=("a", "b"),
         clustering=clustering.to_payload(),
         target_epsilon=1.0,
@@ -130,7 +130,7 @@ def warm_up() -> None:
     )
     neighbours = [[(i + 1) % WARM_PEERS] for i in range(WARM_PEERS)]
     features, labels = np.zeros((WARM_PEERS, 2)), np.zeros(WARM_PEERS, np.int64)
-    virtual.play(Study(terms=terms, features=features, labels=labels, neighbours=neighbours, seed=0))
+    virtual.play(LocalRound(terms=terms, features=features, labels=labels, neighbours=neighbours, seed=0))
     keys = Keys(randomness.replay(0, 0).identity())
     for i in range(WARM_ROUNDS):
         keys.open(keys.seal(keys.sealing_public, b"warm", info=b"up"), info=b"up")
@@ -167,7 +167,7 @@ def _child(zygote: int, facts_fd: int, batches_fd: int, batch_fd: int, run_batch
         os.nice(NICENESS)
         with os.fdopen(batch_fd, "rb") as batch:
             data = batch.read()
-        pipe = FactPipe(facts_fd)
+        pipe = EventPipe(facts_fd)
         run_batch(data, pipe)
         pipe.flush()
         status = 0
@@ -182,7 +182,7 @@ def _run_batch(data: bytes, sink: Sink) -> None:
     loops.run(_run(specs, sink), parties=len(specs))
 
 
-def _party(spec: PeerSpec) -> Party:
+def _party(spec: PeerSpec) -> PeerSetup:
     return of_study(spec, Keys(spec.coins().identity()))
 
 

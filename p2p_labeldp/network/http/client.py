@@ -82,7 +82,7 @@ class HttpClient:
     ) -> None:
         if max_connections < 1:
             raise ConfigurationError(f"{max_connections} given; 1 or more are possible", field="max_connections")
-        self.traffic = Traffic()
+        self.traffic = TrafficCount()
         self._clock = wall_clock
         self._max_body = max_body_bytes
         self._local_host = local_host
@@ -193,7 +193,7 @@ def _seconds(text: str) -> float:
 
 
 @dataclass(slots=True)
-class Traffic:
+class TrafficCount:
     """Messages and bytes that a client or a server has sent and received.
 
     Bytes are those of bodies. The header of a message has about 900 more.

@@ -89,6 +89,3 @@ class ConnectionLimit:
         queue.open += 1
         if not granted.done():
             granted.set_result(None)
-
-
-Turns = ConnectionLimit  # its former name

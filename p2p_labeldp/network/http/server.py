@@ -53,7 +53,7 @@ from p2p_labeldp.errors import (
     ReplayedMessage,
     RosterMismatch,
 )
-from p2p_labeldp.network.http.client import Traffic
+from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.http.connection import Connection
 from p2p_labeldp.network.http.conventions import (
     CONTENT_TYPE,
@@ -122,7 +122,7 @@ class HttpServer:
         total_rate: Rate = TOTAL_RATE,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        self.traffic = Traffic()
+        self.traffic = TrafficCount()
         self._key = key
         self._handler = handler
         self._clock = wall_clock

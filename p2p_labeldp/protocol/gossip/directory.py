@@ -20,8 +20,8 @@ from msgspec import Meta
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError
 from p2p_labeldp.protocol import admission
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.admission import MAX_ENROLMENT_BYTES
-from p2p_labeldp.protocol.effects import Address
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
 from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest_first
 from p2p_labeldp.protocol.messages import Cluster, Contact, Digest, Hash, Host, Offer, Place, Port

@@ -19,13 +19,13 @@ from contextlib import suppress
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Name, Rejected
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, contact_of
-from p2p_labeldp.protocol.gossip.other_clusters import Strangers
-from p2p_labeldp.protocol.gossip.ready_records import Closing, ReadyRecord
+from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
+from p2p_labeldp.protocol.gossip.ready_records import ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.gossip.record_set import GossipSet, draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Manifest
 from p2p_labeldp.protocol.messages import (
     ROUND_START_BYTES,
@@ -94,7 +94,7 @@ class Dissemination:
     def __init__(
         self,
         *,
-        machine: Machine,
+        machine: StateMachine,
         name: Name,
         directory: Directory,
         own: bytes,
@@ -109,7 +109,7 @@ class Dissemination:
         on_roster: Callable[[RosterReply, float], None],
         on_proof: Callable[[Contradiction, float], None],
     ) -> None:
-        self.closing: Closing | None = None  # set when the peer has accepted a roster
+        self.closing: ReadyRecords | None = None  # set when the peer has accepted a roster
         self.complete_roster = False  # whether only records of rostered members are missing; other clusters lack these
         self._machine = machine
         self._name = name
@@ -120,7 +120,7 @@ class Dissemination:
         self._learner = learner
         self._place = contact_of(next(iter(directory.mates))).at
         self._point = meeting_point(round_id, directory.cluster)
-        self._strangers = Strangers(
+        self._strangers = OtherClusters(
             directory=directory, me=self._me, first_contacts=contacts, point=self._point, rng=rng
         )
         self._follow_ups = 0

@@ -10,7 +10,7 @@ from __future__ import annotations
 import random
 from collections.abc import Collection
 
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, address_at
 from p2p_labeldp.protocol.gossip.rendezvous import distance
 from p2p_labeldp.protocol.messages import Contact, Offer, Place
@@ -20,7 +20,7 @@ MEETING = 3  # known peers nearest to the rendezvous point, which are asked repe
 MEETING_SHARE = 0.75  # of the requests; the others go to random peers, since attackers can choose an id near the point
 
 
-class Strangers:
+class OtherClusters:
     """Peers of other clusters that a peer knows.
 
     Args:

@@ -50,7 +50,7 @@ class ReadyRecord(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_f
 _decoder = msgspec.msgpack.Decoder(ReadyRecord)
 
 
-class Closing:
+class ReadyRecords:
     """Ready records that one peer knows.
 
     Args:

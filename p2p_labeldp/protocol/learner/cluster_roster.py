@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.events import Fact, Listed, Name, Signed
+from p2p_labeldp.events import Event, Listed, Name, Signed
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.stored_events import SignedRoster
 
@@ -43,7 +43,7 @@ class ClusterRoster:
             proofs=signed.proofs,
         )
 
-    def facts(self, *, by: Name, at: float, name_of: Callable[[bytes], Name]) -> Iterator[Fact]:
+    def facts(self, *, by: Name, at: float, name_of: Callable[[bytes], Name]) -> Iterator[Event]:
         """Returns the events about this roster: one with its parameters, then one for each member."""
         plan = self.plan
         yield Signed(

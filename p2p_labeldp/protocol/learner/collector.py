@@ -26,16 +26,16 @@ from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError, ProtocolError
-from p2p_labeldp.events import SHORT_ID, Fact, Name, Opened, Rejected
+from p2p_labeldp.events import SHORT_ID, Event, Name, Opened, Rejected
 from p2p_labeldp.protocol import report as reports
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.learner.early_endings import EarlyEndings
-from p2p_labeldp.protocol.learner.peer_discovery import Gathering
-from p2p_labeldp.protocol.learner.peer_records import Census
-from p2p_labeldp.protocol.machine import Machine, after
+from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
+from p2p_labeldp.protocol.learner.peer_records import PeerRecords
+from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -71,7 +71,6 @@ TRANSITIONS: dict[tuple[CollectorState, str], CollectorState] = {
     (CollectorState.ACCEPTING, "closing deadline"): CollectorState.ACCEPTING,  # restarted after the first report
     **{(state, "end"): CollectorState.ENDED for state in CollectorState if state is not CollectorState.ENDED},
 }
-State = CollectorState  # its former name
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -85,7 +84,7 @@ class AcceptedReport:
     label: int
 
 
-class Collector(Machine):
+class Collector(StateMachine):
     """The learner in one round.
 
     Args:
@@ -105,7 +104,7 @@ class Collector(Machine):
         keys: KeyRing,
         round_keys: KeyRing,
         rng: random.Random,
-        log: Iterable[Fact] = (),
+        log: Iterable[Event] = (),
     ) -> None:
         super().__init__()
         self.state = CollectorState.GATHERING
@@ -119,8 +118,8 @@ class Collector(Machine):
         self._round_keys: KeyRing | None = round_keys
         self._deadlines = opened.manifest.deadlines
         self._period = opened.manifest.gossip_period
-        self._census = Census()
-        self._gathering = gathering = Gathering(
+        self._census = PeerRecords()
+        self._gathering = gathering = PeerDiscovery(
             machine=self, census=self._census, opened=opened, keys=keys, rng=rng, all_there=self._on_all_there
         )
         self._early = early = EarlyEndings(machine=self, opened=opened, keys=keys, signed=self._on_timetable)
@@ -140,7 +139,7 @@ class Collector(Machine):
         self._log = list(log)
 
     @classmethod
-    def restore(cls, facts: Iterable[Fact], **brought: Any) -> Collector:
+    def restore(cls, facts: Iterable[Event], **brought: Any) -> Collector:
         """Creates a learner from its log.
 
         Args:
@@ -194,7 +193,7 @@ class Collector(Machine):
         ends = (d.join, d.exchange, d.closing, d.report)
         return Opened(peer=self.name, at=at, id=self._keys.peer_id.hex()[:SHORT_ID], deadlines=ends)
 
-    def _recall(self, fact: Fact) -> None:
+    def _recall(self, fact: Event) -> None:
         match fact:
             case Heard():
                 self._gathering.recall(fact)
@@ -299,10 +298,10 @@ class Collector(Machine):
             for fact in self._about(roster, at):
                 self.observe(fact)
 
-    def _about(self, roster: ClusterRoster, at: float) -> Iterator[Fact]:
+    def _about(self, roster: ClusterRoster, at: float) -> Iterator[Event]:
         return roster.facts(by=self.name, at=at, name_of=self.name_of)
 
-    def retell(self, log: Iterable[Fact]) -> Iterator[Fact]:
+    def retell(self, log: Iterable[Event]) -> Iterator[Event]:
         """Returns the public events before the last restart, as far as the log has them. A program that saves the round
         needs these, because it only gets later ones. Call it after ``start``."""
         known = list(log)

@@ -11,10 +11,10 @@ from collections.abc import Callable, Iterable
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.protocol import timetable
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, Begin, Done, Message, Refusal, RosterReply
 
@@ -38,7 +38,7 @@ class EarlyEndings:
     def __init__(
         self,
         *,
-        machine: Machine,
+        machine: StateMachine,
         opened: OpenedManifest,
         keys: KeyRing,
         signed: Callable[[bytes, Deadlines, float], None],

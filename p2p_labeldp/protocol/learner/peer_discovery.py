@@ -14,13 +14,13 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol import roster as rosters
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.learner.first_contacts import CAPACITY, FirstContacts
-from p2p_labeldp.protocol.learner.peer_records import Census
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.learner.peer_records import PeerRecords
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import (
     ROUND_START_BYTES,
@@ -42,7 +42,7 @@ MAX_EARLY_MEMBERS = 800  # of a cluster; the records of more members do not fit 
 SLOWEST_PULL = 4  # longest pause between requests to a cluster without new records, in gossip periods
 
 
-class Gathering:
+class PeerDiscovery:
     """Requests peer records until the rosters are signed.
 
     Args:
@@ -57,8 +57,8 @@ class Gathering:
     def __init__(
         self,
         *,
-        machine: Machine,
-        census: Census,
+        machine: StateMachine,
+        census: PeerRecords,
         opened: OpenedManifest,
         keys: KeyRing,
         rng: random.Random,

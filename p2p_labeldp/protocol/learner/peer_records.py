@@ -9,7 +9,7 @@ from p2p_labeldp.protocol.gossip.directory import PeerEntry, PeerRecord
 from p2p_labeldp.protocol.gossip.record_set import MAX_PROOFS, GossipSet
 
 
-class Census:
+class PeerRecords:
     """Peer records by cluster.
 
     A peer belongs to one cluster for the whole round. A peer that signs records for two clusters is left out of both

@@ -20,10 +20,10 @@ from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import AnyMessage, Contradiction, Done, GetRoster, Message, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.exchange_phase import Exchanging
-from p2p_labeldp.protocol.peer.join_phase import Joining
-from p2p_labeldp.protocol.peer.roster_comparison import Comparing
-from p2p_labeldp.protocol.peer.state import Participant, State
+from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
+from p2p_labeldp.protocol.peer.join_phase import JoinPhase
+from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
+from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.stored_events import TimedBy
 
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
@@ -49,9 +49,9 @@ class EarlyPhases:
         *,
         peer: Participant,
         gossip: Dissemination,
-        joining: Joining,
-        exchanging: Exchanging,
-        comparing: Comparing,
+        joining: JoinPhase,
+        exchanging: ExchangePhase,
+        comparing: RosterComparison,
     ) -> None:
         self._peer = peer
         self._gossip = gossip
@@ -70,7 +70,7 @@ class EarlyPhases:
                 self._comparing.compare(message.roster, now)
                 return Refusal("second_roster")
             return Done()
-        if peer.state is State.JOINING:
+        if peer.state is PeerState.JOINING:
             refusal = self._too_early(message, now)
             if refusal is not None:
                 return refusal
@@ -78,7 +78,7 @@ class EarlyPhases:
         if not self._joining.waits_for_records:
             self._joining.take_roster(message, "", now)
             peer.hasten_alarm(dissemination.ALARM, now)  # if a record is missing, any member should have it
-        if peer.state is State.COMMITTING:
+        if peer.state is PeerState.COMMITTING:
             return Refusal("not_yet", retry=True)
         return Refusal("refused") if peer.over else Done()
 
@@ -110,7 +110,7 @@ class EarlyPhases:
     def on_ask(self, now: float) -> None:
         """Asks a random member for the timetable, until this peer selects a member for its label request."""
         peer = self._peer
-        if peer.timetable or peer.state is not State.EXCHANGING or peer.my.exchange.mate is not None:
+        if peer.timetable or peer.state is not PeerState.EXCHANGING or peer.my.exchange.mate is not None:
             return
         patience = max(ASK_SECONDS, peer.period)
         self._pause = min(2 * self._pause, MAX_ASK_TIMES * patience)
@@ -132,9 +132,9 @@ class EarlyPhases:
                 return Done()
             self._comparing.take_proof(Contradiction(peer.timetable, envelope), now)
             return Refusal("second_timetable")
-        if peer.state in (State.JOINING, State.COMMITTING):
+        if peer.state in (PeerState.JOINING, PeerState.COMMITTING):
             return Refusal("not_ready", retry=True)
-        if peer.state is not State.EXCHANGING or peer.my.exchange.mate is not None:
+        if peer.state is not PeerState.EXCHANGING or peer.my.exchange.mate is not None:
             return Refusal("too_late")
         try:
             ends = timetable.open_timetable(envelope, keys=peer.keys, opened=peer.opened)

@@ -7,16 +7,16 @@ from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer import probes
-from p2p_labeldp.protocol.peer.join_phase import Joining
+from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.probes import Probing
-from p2p_labeldp.protocol.peer.state import SLOWEST_AGAIN, Participant, State
+from p2p_labeldp.protocol.peer.state import SLOWEST_AGAIN, Participant, PeerState
 from p2p_labeldp.protocol.stored_events import AnsweredWith, AskedFor, HeldBox, ReadyWith
 
 ASK_SHARES = 0.5, 0.75  # part of the exchange phase in which peers send their first request; all have a roster by then
 CLOSING_TIMES = 0.6  # time for gossip about ready records, in multiples of the exchange phase of a timetable
 
 
-class Exchanging:
+class ExchangePhase:
     """Sends and repeats the requests of an ``Exchange``, and ends it at the deadline.
 
     Args:
@@ -25,7 +25,7 @@ class Exchanging:
         joining: Its phases before the exchange.
     """
 
-    def __init__(self, *, peer: Participant, gossip: Dissemination, joining: Joining) -> None:
+    def __init__(self, *, peer: Participant, gossip: Dissemination, joining: JoinPhase) -> None:
         self._peer = peer
         self._gossip = gossip
         self._joining = joining
@@ -81,7 +81,7 @@ class Exchanging:
 
     def _take_answer(self, reply: AnyMessage | None, reason: str, now: float) -> None:
         peer = self._peer
-        if peer.state is not State.EXCHANGING:
+        if peer.state is not PeerState.EXCHANGING:
             return
         match reply:
             case Answer():
@@ -101,9 +101,9 @@ class Exchanging:
         peer = self._peer
         if message.round_id != peer.opened.round_id:
             return Refusal("another_round")
-        if peer.state in (State.JOINING, State.COMMITTING):
+        if peer.state in (PeerState.JOINING, PeerState.COMMITTING):
             return Refusal("not_ready", retry=True)
-        if peer.state is not State.EXCHANGING:
+        if peer.state is not PeerState.EXCHANGING:
             return Refusal("too_late")
         return peer.my.exchange.refusal(sender, message.roster)
 
@@ -140,7 +140,7 @@ class Exchanging:
     def on_deadline(self, now: float) -> None:
         """Ends the exchange. If the peer could answer all requests, it signs a ready record."""
         peer = self._peer
-        if peer.state is State.COMMITTING:
+        if peer.state is PeerState.COMMITTING:
             if self._joining.waits_for_records:
                 peer.refuse(Reason.ROSTER_MISMATCH, "roster: the peer record of a member never arrived", now)
             else:  # no reply with a roster from the learner

@@ -18,14 +18,14 @@ from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.state import Participant, State
+from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import GatheredThese
 
 ROSTER_SHARE = 0.4  # first part of the exchange phase, over which the requests for rosters are spread
 
 
-class Joining:
+class JoinPhase:
     """Collects peer records, then requests and checks the roster.
 
     Args:
@@ -63,7 +63,7 @@ class Joining:
     def on_news(self, now: float) -> None:
         """Called when there are new records."""
         self._since.update(dict.fromkeys(self._peer.directory.mates.signers - self._since.keys(), now))
-        if self._pending is not None and self._peer.state is State.COMMITTING:
+        if self._pending is not None and self._peer.state is PeerState.COMMITTING:
             self._try_to_commit(now)
 
     def on_snapshot(self, now: float) -> None:
@@ -104,7 +104,7 @@ class Joining:
     def take_roster(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         """What the learner replied, or sent by itself: its roster, if all is well."""
         peer = self._peer
-        if peer.state is not State.COMMITTING:
+        if peer.state is not PeerState.COMMITTING:
             return
         if reply == Refusal("no_roster") and len(peer.directory.mates) < 2:
             peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)  # the learner signs none for a cluster of one
@@ -120,7 +120,7 @@ class Joining:
             return
         self._gossip.take_records((*reply.proofs, *reply.records), now)
         self._try_to_commit(now)
-        if peer.state is State.COMMITTING:
+        if peer.state is PeerState.COMMITTING:
             self._gossip.complete_roster = True
             self._gossip.full_pace(now, within=peer.deadlines.exchange - now)
 

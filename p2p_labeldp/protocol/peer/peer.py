@@ -11,14 +11,14 @@ from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
-from p2p_labeldp.events import SHORT_ID, Fact, Outcome, Reason, Rejected
+from p2p_labeldp.events import SHORT_ID, Event, Outcome, Reason, Rejected
 from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import admission, roster
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, address_of, sign_record
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
-from p2p_labeldp.protocol.gossip.ready_records import Closing
+from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -38,20 +38,20 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.peer import early_phases, probes
 from p2p_labeldp.protocol.peer import restart as restoring
 from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
-from p2p_labeldp.protocol.peer.exchange_phase import Exchanging
-from p2p_labeldp.protocol.peer.join_phase import Joining
+from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
+from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy, disagreement
-from p2p_labeldp.protocol.peer.report_phase import Reporting
+from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.peer.roster_comparison import Comparing
-from p2p_labeldp.protocol.peer.state import Part, Participant, State
+from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
+from p2p_labeldp.protocol.peer.state import Part, Participant, PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import Abandoned, CommittedTo, JoinedAs
 from p2p_labeldp.randomness import Randomness
 
-__all__ = ["GRACE_SECONDS", "Peer", "State"]
+__all__ = ["GRACE_SECONDS", "Peer", "PeerState"]
 
 
 class Peer(Participant):
@@ -81,7 +81,7 @@ class Peer(Participant):
             errors of its user.
     """
 
-    JOINING = Joining
+    JOINING = JoinPhase
 
     def __init__(
         self,
@@ -164,9 +164,9 @@ class Peer(Participant):
         self._moved = False  # whether it restarted in this round with another address
         self._told = {keys.peer_id}  # peers that know the new address
         self._joining = self.JOINING(peer=self, gossip=self._gossip, accepted=self._commit)
-        self._exchanging = Exchanging(peer=self, gossip=self._gossip, joining=self._joining)
-        self._reporting = reporting = Reporting(self)
-        self._comparing = Comparing(peer=self, gossip=self._gossip)
+        self._exchanging = ExchangePhase(peer=self, gossip=self._gossip, joining=self._joining)
+        self._reporting = reporting = ReportPhase(self)
+        self._comparing = RosterComparison(peer=self, gossip=self._gossip)
         self._early = EarlyPhases(
             peer=self,
             gossip=self._gossip,
@@ -192,7 +192,7 @@ class Peer(Participant):
         }
 
     @classmethod
-    def restore(cls, facts: Iterable[Fact], **brought: Any) -> Peer:
+    def restore(cls, facts: Iterable[Event], **brought: Any) -> Peer:
         """Creates a peer from its log. ``restart`` explains how it resumes or ends its last round.
 
         Args:
@@ -319,7 +319,7 @@ class Peer(Participant):
     def _on_gossip(self, now: float) -> None:
         if self.part is None:
             self._joining.on_gossip(now)
-        elif self.state is State.CLOSING:
+        elif self.state is PeerState.CLOSING:
             self._gossip.tick_closing(self.my.roster.members, now)
 
     @property
@@ -375,7 +375,7 @@ class Peer(Participant):
         self.part = Part(
             roster=accepted,
             exchange=exchange,
-            closing=Closing(roster=accepted, keys=self.keys),
+            closing=ReadyRecords(roster=accepted, keys=self.keys),
             since=since,
             able=since <= self.deadlines.exchange - self.repeat_seconds,
             silent=probes.draw(accepted, me=self.keys.peer_id, randomness=self.randomness),
@@ -403,7 +403,7 @@ class Peer(Participant):
         d = self.deadlines
         if past.ended is not None:
             self._silent = True
-            self.state = State.ENDED
+            self.state = PeerState.ENDED
             self.outcome = past.outcome
             self.observe(past.outcome)  # published again for the program that started the peer
             return
@@ -436,7 +436,7 @@ class Peer(Participant):
     def _resume_part(self, past: Past, committed: CommittedTo, now: float) -> None:
         self.directory.absorb(committed.records, 0.0)
         accepted = roster.reopen(committed.roster, keys=self.keys)
-        self.state = State.EXCHANGING
+        self.state = PeerState.EXCHANGING
         self._take_part(accepted, committed.at)
         if past.timed is not None:
             self._early.resume(past.timed)

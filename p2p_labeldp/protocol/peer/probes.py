@@ -17,7 +17,7 @@ from p2p_labeldp.accounting.probes import number_of_probes, tolerated_silence
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.machine import Continuation
 from p2p_labeldp.protocol.messages import AnyMessage, Done, Probe, Refusal
-from p2p_labeldp.protocol.peer.state import Participant, State
+from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.randomness import Randomness, probes
 
@@ -63,7 +63,7 @@ class Probing:
     def _reply_of(self, member: bytes) -> Continuation:
         def take(reply: AnyMessage | None, _reason: str, _now: float) -> None:
             peer = self._peer
-            if peer.state is not State.EXCHANGING:
+            if peer.state is not PeerState.EXCHANGING:
                 return
             if reply == Done() and member in peer.my.silent:  # it is there once, and may reply to several probes
                 peer.my.silent.remove(member)

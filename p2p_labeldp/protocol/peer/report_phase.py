@@ -8,11 +8,11 @@ from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal, Report
-from p2p_labeldp.protocol.peer.state import Participant, State
+from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.stored_events import Cleared, ReportedAs
 
 
-class Reporting:
+class ReportPhase:
     """Decides at the closing deadline whether the peer reports, sends the report and checks the receipt.
 
     Args:
@@ -29,7 +29,7 @@ class Reporting:
         depend on the selected member.
         """
         peer = self._peer
-        if peer.timetable and peer.state is State.CLOSING and peer.my.closing.complete:
+        if peer.timetable and peer.state is PeerState.CLOSING and peer.my.closing.complete:
             peer.hasten_alarm("closing", now)
 
     def on_closing_deadline(self, now: float) -> None:
@@ -77,7 +77,7 @@ class Reporting:
 
     def _take_receipt(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         peer, sent = self._peer, self._peer.my.report
-        if peer.state is not State.REPORTING or sent is None:
+        if peer.state is not PeerState.REPORTING or sent is None:
             return
         match reply:
             case Receipt():

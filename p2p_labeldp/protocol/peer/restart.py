@@ -26,7 +26,7 @@ from dataclasses import dataclass, field
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Ended, Fact, Outcome, Ready, Reason
+from p2p_labeldp.events import Ended, Event, Outcome, Ready, Reason
 from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
@@ -105,7 +105,7 @@ class Past:
         return max(fresh, joined.sequence + 1)
 
 
-def read(facts: Iterable[Fact]) -> Past | None:
+def read(facts: Iterable[Event]) -> Past | None:
     """Returns the last round in a peer's log, or None."""
     past: Past | None = None
     for fact in facts:
@@ -116,7 +116,7 @@ def read(facts: Iterable[Fact]) -> Past | None:
     return past
 
 
-def _add(past: Past, fact: Fact) -> None:
+def _add(past: Past, fact: Event) -> None:
     match fact:
         case JoinedAs():
             past.joined = fact  # the same round, from another address
@@ -148,14 +148,14 @@ def _add(past: Past, fact: Fact) -> None:
 
 def end(
     past: Past,
-    how: Fact,
+    how: Event,
     *,
     example: Example,
     label_space: LabelSpace,
     keys: KeyRing,
     randomness: Randomness,
     ledger: Ledger,
-) -> list[Fact]:
+) -> list[Event]:
     """Returns the events to persist for a round that the peer does not resume. ``how`` is the last one.
 
     If the peer had accepted a roster, its label is spent, even if no member requested it. Otherwise, joining the next

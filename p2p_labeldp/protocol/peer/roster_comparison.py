@@ -10,7 +10,7 @@ from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Contradiction, Get
 from p2p_labeldp.protocol.peer.state import Participant
 
 
-class Comparing:
+class RosterComparison:
     """Compares the peer's roster with those of other members.
 
     Args:

@@ -23,10 +23,10 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Ended, Name, Outcome, Reason, Rejected
 from p2p_labeldp.labels import Example
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory
-from p2p_labeldp.protocol.gossip.ready_records import Closing
-from p2p_labeldp.protocol.machine import Machine, after
+from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
+from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import Report
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
@@ -59,7 +59,6 @@ TRANSITIONS: dict[tuple[PeerState, str], PeerState] = {
     (PeerState.CLOSING, "may report"): PeerState.REPORTING,
     **{(state, "outcome"): PeerState.ENDED for state in PeerState if state is not PeerState.ENDED},
 }
-State = PeerState  # its former name
 
 
 @dataclass(slots=True)
@@ -68,7 +67,7 @@ class Part:
 
     roster: OpenedRoster
     exchange: Exchange
-    closing: Closing
+    closing: ReadyRecords
     able: bool  # whether the peer could answer all label requests: it had its roster in time and was not suspended
     report: Report | None = None
     last_failure: Reason = Reason.MATE_TIMEOUT
@@ -76,7 +75,7 @@ class Part:
     since: float = 0.0  # when the roster was accepted
 
 
-class Participant(Machine):
+class Participant(StateMachine):
     """Setup and state of a peer in a round. ``Peer`` adds the phases.
 
     Args:

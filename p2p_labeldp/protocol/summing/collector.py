@@ -18,7 +18,7 @@ from typing import Any
 import numpy as np
 
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
-from p2p_labeldp.events import Counted, Fact, Reason, Rejected, SumEnded
+from p2p_labeldp.events import Counted, Event, Reason, Rejected, SumEnded
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import address_of
@@ -77,13 +77,13 @@ class SumCollector(Collector):
             self._addresses[sender] = Address(sender, message.host, message.port)
         return super().receive(message, sender, now)
 
-    def retell(self, log: Iterable[Fact]) -> Iterator[Fact]:
+    def retell(self, log: Iterable[Event]) -> Iterator[Event]:
         """Returns the public events before the last restart, those of the sums included."""
         known = list(log)
         yield from super().retell(known)
         yield from (fact for fact in known if isinstance(fact, Counted | SumEnded))
 
-    def _recall(self, fact: Fact) -> None:
+    def _recall(self, fact: Event) -> None:
         super()._recall(fact)
         match fact:
             case Heard():
@@ -97,7 +97,7 @@ class SumCollector(Collector):
                 self._sums.pop(fact.group, None)
                 self._untold += self.rosters[fact.group].members
 
-    def _keep(self, fact: Fact) -> None:
+    def _keep(self, fact: Event) -> None:
         self.persist(fact)
         self._recall(fact)
 

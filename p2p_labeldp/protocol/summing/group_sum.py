@@ -13,7 +13,7 @@ from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Refusal
 from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing.adder import Adder, Step
@@ -40,7 +40,7 @@ class GroupSum:
         self,
         adder: Adder,
         *,
-        machine: Machine,
+        machine: StateMachine,
         group: int,
         addresses: Mapping[bytes, Address],
         deadlines: Sequence[float],

@@ -30,7 +30,7 @@ from p2p_labeldp.protocol.messages import (
     Report,
     Summands,
 )
-from p2p_labeldp.protocol.peer.join_phase import Joining
+from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.state import PeerState
@@ -42,7 +42,7 @@ from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 Request = GetDeal | Dealers | Summands | Confirmations | Receipt | NoSum
 
 
-class JoiningGroup(Joining):
+class JoiningGroup(JoinPhase):
     """The join phase, with the guarantee of a masked sum."""
 
     def _check_terms(self, pending: OpenedRoster, now: float) -> None:

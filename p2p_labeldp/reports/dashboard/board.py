@@ -22,8 +22,8 @@ from p2p_labeldp.events import (
     Asked,
     Committed,
     Ended,
+    Event,
     Exchanged,
-    Fact,
     Gathered,
     Held,
     Joined,
@@ -49,7 +49,7 @@ BINS = 96
 MOST_DRAWN = 2000
 """Maximum number of peers in the graph. A browser draws this many in a fraction of a second."""
 
-STEPS: dict[type[Fact], str] = {
+STEPS: dict[type[Event], str] = {
     Listening: "started",
     Joined: "joined",
     Listed: "listed",
@@ -62,7 +62,7 @@ STEPS: dict[type[Fact], str] = {
 }
 """Steps of a peer, in the order of a round."""
 _BIT = {kind: 1 << number for number, kind in enumerate(STEPS)}
-_BEGINNINGS: dict[type[Fact], int] = {Asked: 1, Ready: 2, Reported: 3}
+_BEGINNINGS: dict[type[Event], int] = {Asked: 1, Ready: 2, Reported: 3}
 """Events that show that a phase has begun, by its number in ``TIMED``."""
 _BY_CLUSTER = (Joined, Committed, Asked, Held, Reported, Accepted)
 
@@ -138,7 +138,7 @@ class Board:
         self._set("round", {**self._cells["round"], "peers": peers, "clusters": clusters, "graph": graph})
         self._plan(ends)
 
-    def hear(self, fact: Fact, now: float) -> None:
+    def hear(self, fact: Event, now: float) -> None:
         """Takes an event."""
         if isinstance(fact, Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
             self._opening = now - fact.at
@@ -261,7 +261,7 @@ class Board:
 
     # -- peers -----------------------------------------------------------------------------------------------------
 
-    def _step(self, fact: Fact) -> None:
+    def _step(self, fact: Event) -> None:
         done, bit = self._done.get(fact.peer, 0), _BIT[type(fact)]
         if done & bit:
             return

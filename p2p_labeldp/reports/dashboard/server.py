@@ -30,7 +30,7 @@ import msgspec
 from aiohttp import web
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Fact
+from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import authority
 from p2p_labeldp.reports.dashboard.board import Board, Kind
 from p2p_labeldp.reports.dashboard.final_result import closing_of
@@ -116,7 +116,7 @@ class Dashboard:
         with self._lock:
             self._board.playing(peers=peers, clusters=clusters, ends=(d.join, d.exchange, d.closing, d.report))
 
-    def happened(self, fact: Fact) -> None:
+    def happened(self, fact: Event) -> None:
         """Takes an event."""
         records = sum(host.records for host in self._hosts)  # before the lock, because hosts belong to this thread
         with self._lock:

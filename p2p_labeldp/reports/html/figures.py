@@ -10,7 +10,7 @@ from p2p_labeldp.reports.html import markup
 from p2p_labeldp.reports.html import privacy_curves as profiles
 from p2p_labeldp.reports.html import svg_charts as drawing
 from p2p_labeldp.reports.html.privacy_curves import Profile
-from p2p_labeldp.reports.html.saved_run import RESAMPLING, KeptRun, Phase
+from p2p_labeldp.reports.html.saved_run import RESAMPLING, Phase, SavedRun
 from p2p_labeldp.reports.html.svg_charts import Row, Series
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.reports.rounding import places_up
@@ -56,7 +56,7 @@ def sizes(ascending: Sequence[int], *, key: str) -> str:
     )
 
 
-def by_size(run: KeptRun, *, key: str) -> str:
+def by_size(run: SavedRun, *, key: str) -> str:
     """Draws epsilon by cluster size."""
     clusters = run.result.clusters
     alone = [(cluster.size, cluster.epsilon) for cluster in clusters]
@@ -81,7 +81,7 @@ def by_size(run: KeptRun, *, key: str) -> str:
     )
 
 
-def profile(run: KeptRun, found: Profile, *, key: str) -> str:
+def profile(run: SavedRun, found: Profile, *, key: str) -> str:
     """Draws delta of the worst cluster by epsilon. Returns an empty text if no curve is known."""
     if not found.learner and not found.local:
         return ""

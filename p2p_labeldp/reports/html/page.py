@@ -11,12 +11,12 @@ from html import escape
 
 from p2p_labeldp.reports.html import run_comparison as comparison
 from p2p_labeldp.reports.html import sections
-from p2p_labeldp.reports.html.saved_run import KeptRun
+from p2p_labeldp.reports.html.saved_run import SavedRun
 from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.plots import Band
 
 
-def render(runs: Sequence[KeptRun], measured: Sequence[Sequence[Band]]) -> str:
+def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
     """Returns the page.
 
     Args:

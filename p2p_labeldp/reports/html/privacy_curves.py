@@ -11,7 +11,7 @@ from p2p_labeldp.accounting import cluster as resampling
 from p2p_labeldp.accounting import multiclass, planning, shuffle
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.reports.html.saved_run import RESAMPLING, KeptRun
+from p2p_labeldp.reports.html.saved_run import RESAMPLING, SavedRun
 from p2p_labeldp.results.result import ClusterResult
 from p2p_labeldp.results.site_views import SITE
 
@@ -74,7 +74,7 @@ def pure(epsilon: float, at: float) -> float:
     return max(0.0, (math.exp(epsilon) - math.exp(at)) / (1 + math.exp(epsilon))) if epsilon < 700 else 1.0
 
 
-def profile(run: KeptRun) -> Profile:
+def profile(run: SavedRun) -> Profile:
     """Returns the curves of the run's worst cluster. The run must have a cluster."""
     cluster = worst(run.result.clusters)
     finite = [value for value in (cluster.epsilon, cluster.local_epsilon) if math.isfinite(value)]
@@ -91,7 +91,7 @@ def profile(run: KeptRun) -> Profile:
     )
 
 
-def by_size(run: KeptRun) -> Curve:
+def by_size(run: SavedRun) -> Curve:
     """Returns epsilon at delta = 1/s^2 for cluster sizes s near those of the run, if all members answer.
 
     The flip probability is that of the worst cluster. The curve is empty if epsilon does not depend on the size.
@@ -109,7 +109,7 @@ def by_size(run: KeptRun) -> Curve:
     return [(s, _epsilon_without_losses(run, s, f, num_classes)) for s in wanted]
 
 
-def _epsilon_without_losses(run: KeptRun, s: int, f: float, num_classes: int) -> float:
+def _epsilon_without_losses(run: SavedRun, s: int, f: float, num_classes: int) -> float:
     delta = planning.roster_delta(s)
     if num_classes == 2:
         law = shuffle.epsilon if run.mechanism == "permute" else resampling.epsilon
@@ -120,24 +120,24 @@ def _epsilon_without_losses(run: KeptRun, s: int, f: float, num_classes: int) ->
     return planning.roster_epsilon(s, s, f, delta, num_classes=num_classes)
 
 
-def _among_sites(run: KeptRun) -> bool:
+def _among_sites(run: SavedRun) -> bool:
     """Returns whether the run is a study among sites. The curves of one round would leave out its other attempts."""
     return any(view.view == SITE for view in run.result.views)
 
 
-def _exchanged(run: KeptRun) -> bool:
+def _exchanged(run: SavedRun) -> bool:
     """Returns whether peers exchange labels. Otherwise all adversaries have the same epsilon."""
     return run.mechanism in (RESAMPLING, "permute")
 
 
-def _local(run: KeptRun, cluster: ClusterResult, at: float) -> float:
+def _local(run: SavedRun, cluster: ClusterResult, at: float) -> float:
     f = cluster.flip_probability
     if f is None or not _exchanged(run):
         return pure(cluster.local_epsilon, at)
     return Classes(cluster_size=cluster.size, num_classes=classes_of(cluster), flip_probability=f).local_delta(at)
 
 
-def _delta(run: KeptRun, cluster: ClusterResult) -> tuple[Callable[[float], float] | None, bool]:
+def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], float] | None, bool]:
     """Returns delta as a function of epsilon against the learner alone, and whether it allows for missing answers."""
     f, s, num_classes = cluster.flip_probability, cluster.size, classes_of(cluster)
     if not _exchanged(run):

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 
 from p2p_labeldp.reports import result_warnings as cautions
 from p2p_labeldp.reports.html import figures, markup, sections
-from p2p_labeldp.reports.html.saved_run import KeptRun
+from p2p_labeldp.reports.html.saved_run import SavedRun
 from p2p_labeldp.results.result import Accuracy
 
 TRUSTED = {"cluster_rr": "a curator", "permute": "none; a shuffler has the changed labels", "none": "everyone"}
 """The trusted party of mechanisms that need one."""
 
 
-def comparison(runs: Sequence[KeptRun]) -> str:
+def comparison(runs: Sequence[SavedRun]) -> str:
     """Returns a table with one column for each run, and a figure of their accuracies."""
     by_view = [{view.view: view for view in run.result.views} for run in runs]
 

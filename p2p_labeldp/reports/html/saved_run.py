@@ -15,7 +15,7 @@ from typing import Any
 
 from p2p_labeldp import events as fact_types
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Counted, Ended, Fact, Joined, Ready, Rejected, Reported, Signed, Tallied
+from p2p_labeldp.events import Accepted, Counted, Ended, Event, Joined, Ready, Rejected, Reported, Signed, Tallied
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
 
@@ -49,7 +49,7 @@ class Happened:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class KeptRun:
+class SavedRun:
     """A saved run.
 
     Args:
@@ -90,7 +90,7 @@ class KeptRun:
         return "peers on a simulated network" if self.result.bytes is None else "processes on a network"
 
 
-def read(directory: str | Path) -> KeptRun:
+def read(directory: str | Path) -> SavedRun:
     """Reads the directory of a saved run.
 
     Raises:
@@ -110,16 +110,16 @@ def read(directory: str | Path) -> KeptRun:
         raise ConfigurationError(f"{str(path)!r} is not a complete run: {exc}", field="DIR") from exc
     if hashlib.sha256(kept).hexdigest() != result.config_hash:
         raise ConfigurationError(f"{str(path)!r} has the config.json of another run", field="DIR")
-    return KeptRun(name=path.resolve().name, result=result, config=config, happened=happened)
+    return SavedRun(name=path.resolve().name, result=result, config=config, happened=happened)
 
 
-def add_up(facts: Iterable[Fact]) -> Happened:
+def add_up(facts: Iterable[Event]) -> Happened:
     """Returns the totals of the events.
 
     Phases are derived from what all peers do at their ends, never from label requests. A deployed learner only has its
     own events, so the time between rosters and first report is one phase.
     """
-    times: dict[type[Fact], tuple[float, float]] = {}
+    times: dict[type[Event], tuple[float, float]] = {}
     reasons: Counter[str] = Counter()
     holding: dict[int, int] = {}
     refused = 0
@@ -137,7 +137,7 @@ def add_up(facts: Iterable[Fact]) -> Happened:
     return Happened(phases=_phases(times), reasons=reasons, holding=holding, refused=refused)
 
 
-def _phases(times: Mapping[type[Fact], tuple[float, float]]) -> list[Phase]:
+def _phases(times: Mapping[type[Event], tuple[float, float]]) -> list[Phase]:
     if Signed not in times or Accepted not in times:
         return []
     signed, accepted = times[Signed][1], times[Accepted]

@@ -11,7 +11,7 @@ from p2p_labeldp.reports import explanations as words
 from p2p_labeldp.reports import result_warnings as cautions
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html import privacy_curves as profiles
-from p2p_labeldp.reports.html.saved_run import RESAMPLING, KeptRun
+from p2p_labeldp.reports.html.saved_run import RESAMPLING, SavedRun
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.reports.rounding import digits_up
 from p2p_labeldp.results.ordered_views import ordered
@@ -60,7 +60,7 @@ NOT_PROTECTED = (
 )
 
 
-def section(run: KeptRun, key: str, bands: Sequence[Band], *, headed: bool) -> str:
+def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> str:
     """Returns the sections of one run.
 
     Args:
@@ -86,7 +86,7 @@ def section(run: KeptRun, key: str, bands: Sequence[Band], *, headed: bool) -> s
     return f'<section id="{key}">\n' + "\n".join(parts) + "\n</section>"
 
 
-def _warnings(run: KeptRun) -> str:
+def _warnings(run: SavedRun) -> str:
     found = cautions.due(run.result)
     if not found:
         return "<p>This page checks several conditions. None of them requires a warning.</p>"
@@ -94,7 +94,7 @@ def _warnings(run: KeptRun) -> str:
     return f'<ul class="warnings">{items}</ul>'
 
 
-def _what(run: KeptRun) -> str:
+def _what(run: SavedRun) -> str:
     result = run.result
     rows = [
         ("Data", run.data),
@@ -124,7 +124,7 @@ def flips(clusters: Sequence[ClusterResult]) -> str:
     return low if low == high else f"{low} to {high}, depending on the cluster"
 
 
-def _views(run: KeptRun) -> str:
+def _views(run: SavedRun) -> str:
     if not run.result.views:
         return "<p>No cluster took part, so there is no guarantee.</p>"
     intro = (
@@ -151,7 +151,7 @@ def _method(view: ViewResult, mechanism: str) -> str:
     return f"{words.who(view.view, mechanism)[0]}: {view.method}"
 
 
-def _course(run: KeptRun, key: str) -> str:
+def _course(run: SavedRun, key: str) -> str:
     result, happened = run.result, run.happened
     if happened.phases:
         timeline = figures.timeline(happened.phases, key=key, simulated=result.bytes is None)
@@ -172,7 +172,7 @@ def _course(run: KeptRun, key: str) -> str:
     return "".join(parts) + markup.table(("Count", "Number"), counts, caption="Counts")
 
 
-def _clusters(run: KeptRun, key: str) -> str:
+def _clusters(run: SavedRun, key: str) -> str:
     clusters = sorted(run.result.clusters, key=lambda cluster: cluster.size)
     if not clusters:
         return ""
@@ -200,7 +200,7 @@ def _clusters(run: KeptRun, key: str) -> str:
     )
 
 
-def _guarantee(run: KeptRun, key: str) -> str:
+def _guarantee(run: SavedRun, key: str) -> str:
     if not any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters):
         return ""
     if run.mechanism == "masked_feature_sums":  # the curves of mechanisms in one place are for delta = 0
@@ -237,7 +237,7 @@ def _measured(bands: Sequence[Band], key: str) -> str:
     return figures.measured(bands, key=key) + markup.table(heads, rows, caption="Measured and exact")
 
 
-def _accuracy(run: KeptRun, key: str) -> str:
+def _accuracy(run: SavedRun, key: str) -> str:
     accuracy = run.result.accuracy
     lines = [
         figures.dot(name, value, accuracy.held_out)
@@ -267,7 +267,7 @@ def _accuracy(run: KeptRun, key: str) -> str:
     )
 
 
-def _verdict(run: KeptRun) -> str:
+def _verdict(run: SavedRun) -> str:
     verdict = run.result.verdict
     if verdict is None:
         return ""
@@ -297,7 +297,7 @@ def _setting(section: str, name: str, value: object) -> str:
     return PurePath(str(value)).name if (section, name) == ("data", "csv") else str(value)
 
 
-def _record(run: KeptRun) -> str:
+def _record(run: SavedRun) -> str:
     result = run.result
     settings = [
         (f"{section}.{name}", _setting(section, name, value))

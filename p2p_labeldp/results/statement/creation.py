@@ -12,7 +12,7 @@ import numpy as np
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network.round_outcome import CollectedRoster, Evidence
+from p2p_labeldp.protocol.round_outcome import CollectedRoster, Evidence
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import Noisy, Result
 from p2p_labeldp.results.statement import content

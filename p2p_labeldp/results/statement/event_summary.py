@@ -14,8 +14,8 @@ from p2p_labeldp.events import (
     Asked,
     Counted,
     Ended,
+    Event,
     Exchanged,
-    Fact,
     Joined,
     Listed,
     Name,
@@ -95,7 +95,7 @@ def read(lines: Iterable[bytes]) -> Happened:
     return happened
 
 
-def tells_who_asked_whom(fact: Fact, learner: set[str]) -> bool:
+def tells_who_asked_whom(fact: Event, learner: set[str]) -> bool:
     """Returns whether an event reveals whose label a report has. Runs without a seed must not save such events.
 
     Args:

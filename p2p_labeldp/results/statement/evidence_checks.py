@@ -16,7 +16,6 @@ from p2p_labeldp import events as facts
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.events import Name
-from p2p_labeldp.network.round_outcome import Evidence
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import report as reports
@@ -24,6 +23,7 @@ from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.round_outcome import Evidence
 from p2p_labeldp.results.statement import untrusted_files as reading
 from p2p_labeldp.results.statement.check_result import Check, cause, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement

@@ -16,7 +16,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.labels import MAX_CLASSES
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
-from p2p_labeldp.network.round_outcome import CollectedRoster
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms as central
 from p2p_labeldp.results import feature_sums, masked_rounds, site_views
 from p2p_labeldp.results import round_guarantees as promise

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, naming
+from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, renaming_field
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.results.statement import content
 from p2p_labeldp.results.statement import directory_checks as kept_files
@@ -40,9 +40,6 @@ class Verification:
         return all(check.status is not Status.FAILED for check in self.checks)
 
 
-Verdict = Verification  # its earlier name
-
-
 def verify(path: str | Path, *, learner: str | None = None, receipt: KeptReceipt | None = None) -> Verification:
     """Checks a statement.
 
@@ -61,7 +58,9 @@ def verify(path: str | Path, *, learner: str | None = None, receipt: KeptReceipt
     except (OSError, ValueError) as exc:  # a path with a null character is a ValueError
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise ConfigurationError(f"{str(file)!r} cannot be read: {reason}", field="DIR") from exc
-    with naming({} if place.is_dir() else {content.NAME: repr(str(file))}):  # errors name the file that the user gave
+    with renaming_field(
+        {} if place.is_dir() else {content.NAME: repr(str(file))}
+    ):  # errors name the file that the user gave
         stated = content.from_file(data)
     checks = list(_checks(stated, place if place.is_dir() else None, learner=learner, receipt=receipt))
     return Verification(statement=stated.statement, checks=checks)

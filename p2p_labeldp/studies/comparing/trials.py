@@ -15,12 +15,12 @@ import numpy as np
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.config import Config, Mechanism
-from p2p_labeldp.data.user_tables import OwnTable
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import Prepared
 from p2p_labeldp.experiment import run_round as playing
 from p2p_labeldp.experiment import training as learning
-from p2p_labeldp.experiment.run_round import Played
+from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.reports import explanations as words
@@ -59,7 +59,7 @@ def compare(
     seed: int | None,
     trials: int = TRIALS,
     data_directory: str | None = None,
-    table: OwnTable | None = None,
+    table: UserTable | None = None,
     on_trial: Callable[[int], None] = lambda number: None,
 ) -> Comparison:
     """Runs every mechanism on the configured data at the target epsilon. This reads the true labels.
@@ -158,7 +158,7 @@ def _accuracy(prepared: Prepared, noisy: Noisy) -> float:
     return learning.measured(prepared, model)
 
 
-def _played(prepared: Prepared) -> Played:
+def _played(prepared: Prepared) -> RoundResult:
     return playing.play(prepared, playing.Silence())
 
 

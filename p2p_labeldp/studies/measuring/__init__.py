@@ -13,4 +13,4 @@ from p2p_labeldp.studies.measuring.row import Row
 from p2p_labeldp.studies.measuring.saved_rows import Kept
 from p2p_labeldp.studies.measuring.sweep import check, sweep
 
-__all__ = ["Row", "Question", "measure", "planned_flip", "Kept", "check", "sweep"]
+__all__ = ["Kept", "Question", "Row", "check", "measure", "planned_flip", "sweep"]

@@ -29,7 +29,7 @@ from p2p_labeldp.auditing.mechanism import Source
 from p2p_labeldp.auditing.observations import Array, DrawsOnes, DrawsRounds
 from p2p_labeldp.config import Clusters, Config, Mechanism, config_hash
 from p2p_labeldp.data import datasets
-from p2p_labeldp.data.user_tables import OwnTable
+from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, largest_flip, local_epsilon
@@ -78,7 +78,7 @@ class Question:
     engine: str = POPULATION
     peers: int = PEERS
     mechanism: str | None = None
-    table: OwnTable | None = None
+    table: UserTable | None = None
 
     def __post_init__(self) -> None:
         if self.config.mechanism.kind != central.RESAMPLING:

@@ -20,12 +20,12 @@ from p2p_labeldp.auditing import Rounds, rounds_of_facts
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import phase_lengths as pace
-from p2p_labeldp.engines.interface import Study
+from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Fact, Name
-from p2p_labeldp.network.round_parameters import Terms
+from p2p_labeldp.events import Event, Name
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.policy import LEAST_SIZE, Policy
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 ENGINES = ("processes", "virtual")
 PEERS = 256
@@ -108,20 +108,20 @@ class NetworkSource:
         )
         return rounds
 
-    def _facts(self, labels: Array, number: int) -> list[Fact]:
+    def _facts(self, labels: Array, number: int) -> list[Event]:
         study = self._study(labels, self._seed(number))
         played = import_module(f"p2p_labeldp.engines.{_MODULES[self.engine]}").play(study)  # HTTP takes half a second
-        facts: list[Fact] = played.facts
+        facts: list[Event] = played.facts
         return facts
 
-    def _study(self, labels: Array, seed: int) -> Study:
+    def _study(self, labels: Array, seed: int) -> LocalRound:
         centres = np.arange(self.clusters, dtype=np.float64)[:, None]
         clustering = Clustering(
             mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(self.clusters)
         )
         chosen = pace.phases(peers=len(labels), engine=self.engine)
-        return Study(
-            terms=Terms(
+        return LocalRound(
+            terms=RoundParameters(
                 classes=("0", "1"),
                 clustering=clustering.to_payload(),
                 target_epsilon=None,

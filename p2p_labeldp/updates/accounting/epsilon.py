@@ -37,8 +37,7 @@ from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, SubsampledGaussian, least_noise
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
-from p2p_labeldp.errors import BudgetExhausted, ConfigurationError
-from p2p_labeldp.ranges import check_number
+from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, check_number
 from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.updates.mechanisms.output_grid import stretch
 from p2p_labeldp.updates.mechanisms.separated import Separated

@@ -22,8 +22,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.ranges import check_integer, check_number
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.updates.mechanisms.spherical_cap import cap, check_dimension
 
 MAX_DICTIONARY, MAX_MEMBERS = 10**6, 10**4

@@ -19,7 +19,7 @@ from msgspec import Meta
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.engines.interface import coins_of
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Fact
+from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
@@ -269,7 +269,7 @@ class Trained:
     """
 
     model: TrainedModel
-    facts: list[Fact] = field(default_factory=list)
+    facts: list[Event] = field(default_factory=list)
     messages: int | None = None
     bytes: int | None = None
     seconds: float = 0.0

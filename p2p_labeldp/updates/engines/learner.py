@@ -26,10 +26,10 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.processes import parent_death as lifeline
-from p2p_labeldp.engines.processes.event_pipe import FactPipe
+from p2p_labeldp.engines.processes.event_pipe import EventPipe
 from p2p_labeldp.engines.processes.learner import MANY
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError
-from p2p_labeldp.events import Exchanged, Fact, Traffic
+from p2p_labeldp.events import Event, Exchanged, Traffic
 from p2p_labeldp.network import event_loop as loops
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http import HttpClient
@@ -94,7 +94,7 @@ async def serve(
 
 
 def _averager(
-    terms: FederationTerms, *, keys: Keys, coins: RoundRandomness, log: list[Fact], store: Sink | None
+    terms: FederationTerms, *, keys: Keys, coins: RoundRandomness, log: list[Event], store: Sink | None
 ) -> tuple[Aggregator, float]:
     """Returns the state machine of a new run or of the saved one, and the seconds since it was opened."""
     secret, envelope = _opened(log)
@@ -139,7 +139,7 @@ def _averager(
     return averager, max(time.time() - manifest.opened, 0.0, *(fact.at for fact in log))
 
 
-def _opened(log: list[Fact]) -> tuple[bytes, bytes | None]:
+def _opened(log: list[Event]) -> tuple[bytes, bytes | None]:
     """Returns from the log the secret of the run's key, which is erased when the run is over, and the manifest."""
     for fact in log:
         if isinstance(fact, RunClosed):
@@ -170,7 +170,7 @@ async def run(
     async with HttpClient() as client:
         store: Store | None = None
 
-        def keep(fact: Fact) -> None:
+        def keep(fact: Event) -> None:
             if store is not None:
                 store(fact)
 
@@ -204,9 +204,9 @@ def main() -> int:
     lifeline.tie(parent)
     lifeline.raise_descriptor_limit()
     secret = bytes.fromhex(sys.argv[5]) if len(sys.argv) > 5 else randomness.secure().identity()
-    pipe = FactPipe(facts_fd)
+    pipe = EventPipe(facts_fd)
 
-    def sink(fact: Fact) -> None:
+    def sink(fact: Event) -> None:
         if not isinstance(fact, Exchanged):
             pipe(fact)
 

@@ -13,7 +13,7 @@ import numpy as np
 from p2p_labeldp import randomness
 from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Averaged, Fact
+from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.summing.lists import SumTerms, digest
 from p2p_labeldp.protocol.summing.member import channel_key
@@ -38,7 +38,7 @@ class MaskedRun:
         self._study, self._seed, self._average, self._model = study, study.seed, average, study.terms.built()
         self._manifest = study.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
 
-    def population(self, on_fact: Callable[[Fact], None]) -> Trained:
+    def population(self, on_fact: Callable[[Event], None]) -> Trained:
         """Computes the sums in one place, as masks do not change them."""
         began, parameters, peers = time.monotonic(), self._model.initial(PUBLIC_SEED), len(self._study)
         for number in range(self._manifest.rounds):
@@ -49,7 +49,7 @@ class MaskedRun:
             on_fact(Averaged(peer="learner", round=number, answers=peers))
         return Trained(model=self._trained(parameters, complete=True), seconds=time.monotonic() - began)
 
-    def virtual(self, on_fact: Callable[[Fact], None]) -> Trained:
+    def virtual(self, on_fact: Callable[[Event], None]) -> Trained:
         """Runs the protocol, with real masks and shares."""
         network = VirtualNetwork(rng=random.Random(self._seed))  # noqa: S311  latencies are no secret
         learner, peers = self.parties()

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError
-from p2p_labeldp.events import Ended, Exchanged, Fact, Listening, Outcome, Reason, Rejected, Traffic
+from p2p_labeldp.events import Ended, Event, Exchanged, Listening, Outcome, Reason, Rejected, Traffic
 from p2p_labeldp.network.host import Host, Sink, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.peers import PATIENCE_SECONDS, Scout
@@ -31,7 +31,7 @@ async def run_contributors(
         patience: Seconds to wait for the learner to open its run.
     """
 
-    def tell(fact: Fact) -> None:
+    def tell(fact: Event) -> None:
         if not isinstance(fact, Exchanged):
             sink(fact)
 

@@ -22,9 +22,8 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.log_odds import log_sigmoid
-from p2p_labeldp.ranges import check_number
 from p2p_labeldp.updates.mechanisms.norms import Measured, Update, euclidean, euclidean_rows
 from p2p_labeldp.updates.mechanisms.output_grid import on_grid
 from p2p_labeldp.updates.mechanisms.sphere_sampling import place, place_rows

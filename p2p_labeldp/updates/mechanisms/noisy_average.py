@@ -25,10 +25,9 @@ from fractions import Fraction
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.noise_grid import LARGEST_SUM, NoiseGrid
 from p2p_labeldp.mechanisms.rounded_gaussian import SCALE_BITS, Integers
-from p2p_labeldp.ranges import check_number
 from p2p_labeldp.updates.mechanisms.norms import clip
 
 Vector = npt.NDArray[np.float64]

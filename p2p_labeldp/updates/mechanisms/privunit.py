@@ -28,9 +28,8 @@ from typing import Literal
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.log_odds import draw_rare_events, just_below, log_expm1, log_sigmoid
-from p2p_labeldp.ranges import check_number
 from p2p_labeldp.updates.mechanisms import privunit_calibration
 from p2p_labeldp.updates.mechanisms.direction import Direction, EuclideanDirection
 from p2p_labeldp.updates.mechanisms.output_grid import stretch

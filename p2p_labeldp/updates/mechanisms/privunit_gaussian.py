@@ -25,8 +25,8 @@ import numpy.typing as npt
 from scipy.optimize import brentq
 from scipy.special import erfcx, log_ndtr
 
+from p2p_labeldp.errors import check_number
 from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_rare_events, just_below, log_expm1, log_sigmoid
-from p2p_labeldp.ranges import check_number
 from p2p_labeldp.updates.mechanisms.direction import Direction, EuclideanDirection
 from p2p_labeldp.updates.mechanisms.sphere_sampling import TAIL
 from p2p_labeldp.updates.mechanisms.spherical_cap import check_dimension

@@ -24,9 +24,8 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_rare_events, just_below, log_expm1, log_sigmoid
-from p2p_labeldp.ranges import check_integer
 from p2p_labeldp.updates.mechanisms.binomial_tail import log_point, tail_weights
 from p2p_labeldp.updates.mechanisms.direction import Direction
 from p2p_labeldp.updates.mechanisms.norms import CHUNK, Measured, Update, check_update, maximum, maximum_rows

@@ -27,8 +27,7 @@ from typing import Literal
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.ranges import check_number
+from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.updates.mechanisms.norms import CHUNK, Floats, Measured, check_update, clip, euclidean
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.separated import Separated

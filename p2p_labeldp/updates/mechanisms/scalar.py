@@ -28,9 +28,8 @@ from dataclasses import dataclass, field
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_events, draw_rare_events, just_below
-from p2p_labeldp.ranges import check_integer, check_number
 
 Vector = npt.NDArray[np.float64]
 Indices = npt.NDArray[np.int64]

@@ -26,8 +26,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.ranges import check_integer
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 MAX_DIMENSION = 10**8
 """Largest dimension for which the constants are tested. One vector then takes 0.8 GB."""

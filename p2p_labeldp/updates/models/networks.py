@@ -32,9 +32,8 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.randomness import Stream
-from p2p_labeldp.ranges import check_integer
 from p2p_labeldp.updates.models.regression import Features, Labels, Vector
 
 Rows = npt.NDArray[np.float32]

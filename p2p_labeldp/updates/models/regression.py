@@ -17,8 +17,7 @@ from typing import Any, Protocol, runtime_checkable
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.ranges import check_integer
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 Vector = npt.NDArray[np.float64]
 Features = npt.NDArray[np.float64]

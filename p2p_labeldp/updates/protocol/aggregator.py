@@ -32,8 +32,8 @@ from enum import Enum, auto
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LocalProtocolError, ProtocolError, RemoteProtocolError
-from p2p_labeldp.events import SHORT_ID, Averaged, Fact, Name, Opened, Rejected
-from p2p_labeldp.protocol.machine import Machine, after
+from p2p_labeldp.events import SHORT_ID, Averaged, Event, Name, Opened, Rejected
+from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Contribute,
@@ -60,8 +60,6 @@ class AggregatorState(Enum):
     ENDED = auto()
 
 
-State = AggregatorState  # its former name
-
 TRANSITIONS = {
     (AggregatorState.OPEN, "round over"): AggregatorState.OPEN,
     (AggregatorState.OPEN, "last round over"): AggregatorState.SERVING,
@@ -69,7 +67,7 @@ TRANSITIONS = {
 }
 
 
-class Aggregator(Machine):
+class Aggregator(StateMachine):
     """The learner in one run.
 
     Args:
@@ -91,7 +89,7 @@ class Aggregator(Machine):
         keys: KeyRing,
         run_keys: KeyRing,
         randomness: RoundRandomness,
-        log: Iterable[Fact] = (),
+        log: Iterable[Event] = (),
     ) -> None:
         super().__init__()
         self.state = AggregatorState.OPEN
@@ -324,6 +322,3 @@ class Aggregator(Machine):
         self._go("end")
         self._run_keys = None
         self.persist(RunClosed(peer=self.name, at=now, manifest=self.envelope))
-
-
-Averager = Aggregator  # its former name

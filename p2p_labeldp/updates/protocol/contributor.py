@@ -33,8 +33,8 @@ from typing import Protocol
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError, ProtocolError
 from p2p_labeldp.events import Ended, Name, Outcome, Reason, Rejected
-from p2p_labeldp.protocol.effects import Address
-from p2p_labeldp.protocol.machine import Machine, after
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import AnyMessage, Contribute, Done, GetRound, Message, Refusal, RoundReply
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
@@ -55,9 +55,6 @@ class PeerRandomness(Randomness, RoundRandomness, Protocol):
     """Random choices of a peer."""
 
 
-PeerCoins = PeerRandomness  # its former name
-
-
 class ContributorState(Enum):
     """State of a peer in the run."""
 
@@ -65,8 +62,6 @@ class ContributorState(Enum):
     ANSWERING = auto()
     ENDED = auto()
 
-
-State = ContributorState  # its former name
 
 TRANSITIONS = {
     (ContributorState.WAITING, "opening"): ContributorState.ANSWERING,
@@ -76,7 +71,7 @@ TRANSITIONS = {
 }
 
 
-class Contributor(Machine):
+class Contributor(StateMachine):
     """One peer of a run.
 
     Args:

@@ -18,7 +18,7 @@ from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import MalformedMessage, ProtocolError
 from p2p_labeldp.events import Averaged, Name
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.machine import Machine
+from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Confirmations, Dealers, Message, Refusal, RoundReply, Summands
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
@@ -32,7 +32,7 @@ from p2p_labeldp.updates.protocol.manifest import FederationManifest, RoundOpeni
 _decoder = msgspec.msgpack.Decoder(RoundOpening)
 
 
-class MaskedContributor(Machine):
+class MaskedContributor(StateMachine):
     """A peer in all rounds. It takes part in each round once.
 
     Args:
@@ -116,7 +116,7 @@ class _RoundAdder(Adder):
         return RoundReply(self._opening, answered=False) if self.step is Step.DEALING else super().request(place)
 
 
-class MaskedAggregator(Machine):
+class MaskedAggregator(StateMachine):
     """The learner in all rounds. A round without a sum leaves the model as it is.
 
     Args:

@@ -4,16 +4,16 @@ import random
 
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import report, roster
-from p2p_labeldp.protocol.gossip.ready_records import Closing
+from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import Ask
-from p2p_labeldp.protocol.peer.exchange_phase import Exchanging
-from p2p_labeldp.protocol.peer.join_phase import Joining
+from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
+from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
-from p2p_labeldp.protocol.peer.report_phase import Reporting
+from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from p2p_labeldp.protocol.peer.resampling import Exchange
-from p2p_labeldp.protocol.peer.state import State
+from p2p_labeldp.protocol.peer.state import PeerState
 from p2p_labeldp.protocol.stored_events import AcceptedFrom
 from p2p_labeldp.randomness import Replay
 
@@ -54,7 +54,7 @@ def no_memo(patch):
 
 @bug
 def second_mate_on_retry(patch):
-    on_ask, coins = Exchanging.on_ask, random.Random(1)
+    on_ask, coins = ExchangePhase.on_ask, random.Random(1)
 
     def again(self, now):
         exchange = self._peer.my.exchange
@@ -62,17 +62,17 @@ def second_mate_on_retry(patch):
             exchange.mate = coins.choice(exchange._roster.members)
         on_ask(self, now)
 
-    patch.setattr(Exchanging, "on_ask", again)
+    patch.setattr(ExchangePhase, "on_ask", again)
 
 
 @bug
 def old_round_accepted(patch):
-    reply = Exchanging.reply
+    reply = ExchangePhase.reply
 
     def any_round(self, message, sender, now):
         return reply(self, Ask(self._peer.opened.round_id, message.roster, message.ask_id), sender, now)
 
-    patch.setattr(Exchanging, "reply", any_round)
+    patch.setattr(ExchangePhase, "reply", any_round)
 
 
 @bug
@@ -99,37 +99,37 @@ def roster_unchecked(patch):
 
 @bug
 def known_peers_may_be_left_out(patch):
-    on_snapshot = Joining.on_snapshot
+    on_snapshot = JoinPhase.on_snapshot
 
     def forgets(self, now):
         on_snapshot(self, now)
         self._must_list = frozenset()
 
-    patch.setattr(Joining, "on_snapshot", forgets)
+    patch.setattr(JoinPhase, "on_snapshot", forgets)
 
 
 @bug
 def closing_skipped(patch):
     """A peer with an answer reports without the other conditions."""
-    verdict = Closing.verdict
+    verdict = ReadyRecords.verdict
 
     def lenient(self, *, holding, **others):
         return None if holding else verdict(self, holding=False, **others)
 
-    patch.setattr(Closing, "verdict", lenient)
+    patch.setattr(ReadyRecords, "verdict", lenient)
 
 
 @bug
 def holding_not_counted(patch):
     """A peer counts the ready members, not those that hold an answer."""
-    verdict = Closing.verdict
+    verdict = ReadyRecords.verdict
 
     def lenient(self, **others):
         reason = verdict(self, **others)
         enough = len(self.records) >= self._roster.roster.holding_minimum
         return None if enough and reason is Reason.TOO_FEW_HOLDING else reason
 
-    patch.setattr(Closing, "verdict", lenient)
+    patch.setattr(ReadyRecords, "verdict", lenient)
 
 
 @bug
@@ -156,19 +156,19 @@ def restart_forgets_the_ask(patch):
 
 @bug
 def answered_after_the_deadline(patch):
-    reply = Exchanging.reply
+    reply = ExchangePhase.reply
 
     def late(self, message, sender, now):
         peer, state = self._peer, self._peer.state
-        if state is not State.CLOSING:
+        if state is not PeerState.CLOSING:
             return reply(self, message, sender, now)
-        peer.state = State.EXCHANGING
+        peer.state = PeerState.EXCHANGING
         try:
             return reply(self, message, sender, now)
         finally:
             peer.state = state
 
-    patch.setattr(Exchanging, "reply", late)
+    patch.setattr(ExchangePhase, "reply", late)
 
 
 @bug
@@ -189,7 +189,7 @@ def timers_ring_after_messages(patch):
 @bug
 def stopped_and_ready(patch):
     """A peer that was suspended during the exchange signs a ready record."""
-    patch.setattr(Exchanging, "on_last_quarter", lambda self, now: None)
+    patch.setattr(ExchangePhase, "on_last_quarter", lambda self, now: None)
 
 
 @bug
@@ -246,18 +246,18 @@ def reports_accepted_early(patch):
 
 @bug
 def report_sealed_again_on_retry(patch):
-    on_report = Reporting.on_report
+    on_report = ReportPhase.on_report
 
     def anew(self, now):
         self._peer.my.report = None
         on_report(self, now)
 
-    patch.setattr(Reporting, "on_report", anew)
+    patch.setattr(ReportPhase, "on_report", anew)
 
 
 @bug
 def the_round_does_not_end(patch):
-    patch.setattr(Reporting, "on_end", lambda self, now: None)
+    patch.setattr(ReportPhase, "on_end", lambda self, now: None)
 
 
 def mate_is_never_oneself(patch):

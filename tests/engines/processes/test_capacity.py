@@ -8,7 +8,7 @@ import pytest
 from network.test_processes import EARLY, SIZES, held_still, processes_of
 
 from p2p_labeldp.engines.processes import capacity, launcher
-from p2p_labeldp.engines.processes.machine_limits import Limits
+from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.events import Ready
 
 PLENTY = {
@@ -25,7 +25,7 @@ PLENTY = {
 
 
 def fits(**limits):
-    return capacity.of(Limits(**{**PLENTY, **limits}))
+    return capacity.of(MachineLimits(**{**PLENTY, **limits}))
 
 
 @pytest.mark.parametrize(

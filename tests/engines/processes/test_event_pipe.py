@@ -7,7 +7,7 @@ import pytest
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.engines.processes import event_pipe as fact_pipe
-from p2p_labeldp.engines.processes.event_pipe import FactPipe, told
+from p2p_labeldp.engines.processes.event_pipe import EventPipe, told
 from p2p_labeldp.events import Answered, Exchanged, Rejected, Tallied
 
 
@@ -20,7 +20,7 @@ def writes(monkeypatch):
     """A pipe, and the bytes of each write to it."""
     found = []
     monkeypatch.setattr(fact_pipe.os, "write", lambda fd, data: found.append((fd, data)))
-    return FactPipe(7), found
+    return EventPipe(7), found
 
 
 def lines(*told):
@@ -56,7 +56,7 @@ async def test_no_write_exceeds_pipe_buf(writes):
 async def test_events_about_requests_are_written_after_a_moment(monkeypatch):
     monkeypatch.setattr(fact_pipe, "WAIT_SECONDS", 0.0)
     read_fd, write_fd = os.pipe()
-    pipe = FactPipe(write_fd)
+    pipe = EventPipe(write_fd)
     pipe(exchanged(1))
     ready = []
     while not ready:

@@ -76,7 +76,7 @@ def test_a_named_peer_that_is_a_known_member_by_now_is_not_asked_as_another_clus
         def first(self, **_):
             return self._leads.pop(0) if self._leads else None
 
-        monkeypatch.setattr(strangers.Strangers, "_lead", first)
+        monkeypatch.setattr(strangers.OtherClusters, "_lead", first)
     monkeypatch.setattr(dissemination, "FOLLOW_UPS", 1)
 
     def reply(number):

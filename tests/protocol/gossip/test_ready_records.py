@@ -24,9 +24,9 @@ from protocol.little_round import (
 
 from p2p_labeldp.events import Outcome, Ready, Reason, Rejected, Reported
 from p2p_labeldp.protocol.gossip.dissemination import HUB_VISITS
-from p2p_labeldp.protocol.gossip.ready_records import KIND, Closing, ReadyRecord
+from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Offer, Push, Refusal, Topic
-from p2p_labeldp.protocol.peer.peer import State
+from p2p_labeldp.protocol.peer.peer import PeerState
 
 TOLERANT = open_round(tolerated_loss=0.4)  # h = 3 of 5
 ROSTER = open_roster(roster(opened=TOLERANT), opened=TOLERANT)
@@ -37,7 +37,7 @@ def ready(number, *, holding=True, round_id=TOLERANT.round_id, digest=ROSTER.dig
 
 
 def closing(*records, me=1, holding=True, declared=True):
-    found = Closing(roster=ROSTER, keys=keys(me))
+    found = ReadyRecords(roster=ROSTER, keys=keys(me))
     if declared:
         found.declare(holding=holding)
     assert found.absorb(records)[1] == []
@@ -125,14 +125,14 @@ def test_a_selected_member_with_contradictory_records_is_not_ready():
 
 
 def test_a_process_with_the_same_key_and_another_ready_record_makes_the_peer_not_ready():
-    found = Closing(roster=ROSTER, keys=keys(1))
+    found = ReadyRecords(roster=ROSTER, keys=keys(1))
     found.absorb((ready(1, holding=False), ready(2), ready(3), ready(4)))
     found.declare(holding=True)
     assert verdict(found) is Reason.NOT_READY
 
 
 def test_a_process_with_the_same_key_and_the_same_ready_record_changes_nothing():
-    found = Closing(roster=ROSTER, keys=keys(1))
+    found = ReadyRecords(roster=ROSTER, keys=keys(1))
     found.absorb((ready(1), ready(2), ready(3)))
     found.declare(holding=True)
     assert verdict(found) is None
@@ -161,7 +161,7 @@ def closing_peer(*, holds=True):
         if holds:
             hand.answer(send, Answer(b"box"), DEADLINES.join + 6.0)
         hand.run(DEADLINES.exchange)
-        assert hand.machine.state is State.CLOSING
+        assert hand.machine.state is PeerState.CLOSING
         return hand, mate
     raise AssertionError("no seed draws another")
 
@@ -186,7 +186,7 @@ def test_a_peer_reports_when_enough_members_hold_an_answer():
     hand, mate = closing_peer()
     push(hand, ready(mate), ready(others(mate)[0]))
     hand.run(DEADLINES.closing)
-    assert hand.machine.state is State.REPORTING
+    assert hand.machine.state is PeerState.REPORTING
 
 
 @pytest.mark.parametrize(
@@ -338,7 +338,7 @@ def reports_of(h):
     def verdicts(declared):
         """Returns the decisions by reporting peer and selected member, for the given ready records. None is a peer
         without one."""
-        found = Closing(roster=signed, keys=keys(9))
+        found = ReadyRecords(roster=signed, keys=keys(9))
         found.absorb(
             tuple(envelopes[i, holding] for i, holding in zip(FOUR, declared, strict=True) if holding is not None)
         )
@@ -373,7 +373,7 @@ def test_the_probability_of_reports_equals_a_full_enumeration_for_every_pattern_
 def test_without_the_holding_minimum_reports_are_more_likely_than_the_guarantee_assumes(monkeypatch):
     """Control: only the readiness of the selected members counts."""
     monkeypatch.setattr(
-        Closing,
+        ReadyRecords,
         "verdict",
         lambda self, me, mate, holding: None if holding and me in self.records and mate in self.records else "no",
     )

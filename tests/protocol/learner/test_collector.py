@@ -24,7 +24,7 @@ from protocol.little_round import (
 
 from p2p_labeldp.events import Accepted, Rejected
 from p2p_labeldp.protocol import report as reports
-from p2p_labeldp.protocol.learner.collector import Collector, State
+from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import (
     Answer,
@@ -48,7 +48,7 @@ from p2p_labeldp.protocol.stored_events import exported
 def accepting(**changes):
     hand = rostered(**changes)
     hand.run(DEADLINES.closing)
-    assert hand.machine.state is State.ACCEPTING
+    assert hand.machine.state is CollectorState.ACCEPTING
     return hand
 
 
@@ -163,7 +163,7 @@ def test_a_repeated_report_gets_the_same_receipt():
     sent = report(hand)
     first = hand.receive(sent, keys(1).peer_id, NOW)
     hand.run(DEADLINES.report + 10)
-    assert hand.machine.state is State.ENDED
+    assert hand.machine.state is CollectorState.ENDED
     assert hand.receive(sent, keys(1).peer_id, DEADLINES.report + 10) == first
     assert len(hand.persisted(Accepted)) == 1
 
@@ -299,7 +299,7 @@ def test_a_learner_that_restarts_after_the_closing_deadline_without_rosters_ends
     again = Hand(Collector.restore(hand.persisted(object), **brought))
     again.start(NOW)
     again.run(NOW + 10.0)
-    assert again.machine.state is State.ROSTERED
+    assert again.machine.state is CollectorState.ROSTERED
     again.run(DEADLINES.report + GRACE_SECONDS)
     assert again.machine.over
 

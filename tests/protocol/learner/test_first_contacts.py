@@ -5,7 +5,7 @@ import random
 from hypothesis import given
 from hypothesis import strategies as st
 
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import first_contacts
 from p2p_labeldp.protocol.learner.first_contacts import IDS_A_PLACE, TRIES, FirstContacts
 

@@ -33,7 +33,7 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer.state import State
+from p2p_labeldp.protocol.peer.state import PeerState
 from p2p_labeldp.protocol.stored_events import TimedBy
 
 OPENED = open_round(quorum=5)
@@ -66,14 +66,14 @@ def signed(ends=ENDS, *, opened=OPENED, signer=LEARNER):
 def with_roster(**changes):
     hand = joined(**changes)
     assert say(hand, RosterReply(roster(opened=OPENED))) == Done()
-    assert hand.machine.state is State.EXCHANGING
+    assert hand.machine.state is PeerState.EXCHANGING
     return hand
 
 
 def test_a_peer_takes_an_early_roster_when_two_others_have_told_it_whom_they_know():
     hand = joined(told_by=1)
     assert say(hand, RosterReply(roster(opened=OPENED))) == NOT_YET
-    assert hand.machine.state is State.JOINING
+    assert hand.machine.state is PeerState.JOINING
     with_roster()
 
 

@@ -10,7 +10,7 @@ from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Held, Outcome, Ready, Reason
 from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Probe, Refusal
-from p2p_labeldp.protocol.peer.peer import State
+from p2p_labeldp.protocol.peer.peer import PeerState
 from p2p_labeldp.protocol.stored_events import exported
 
 NOW = DEADLINES.join + 3.5
@@ -227,7 +227,7 @@ def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(ahead, sc
         mates |= {e.fact.mate for e in new if isinstance(e, Persist) and isinstance(e.fact, Asked)}
         ends += sum(1 for e in new if isinstance(e, Persist) and isinstance(e.fact, Ended))
     assert len(mates) <= 1
-    assert ends == (machine.state is State.ENDED)
+    assert ends == (machine.state is PeerState.ENDED)
 
 
 def test_a_request_can_get_only_one_reply():

@@ -29,7 +29,7 @@ from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Refusal, Topic
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
-from p2p_labeldp.protocol.peer.peer import State
+from p2p_labeldp.protocol.peer.peer import PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.stored_events import AnsweredWith
@@ -131,7 +131,7 @@ def test_a_peer_with_a_spent_label_refuses_another_round():
     assert zero.receive(digest, keys(2).peer_id, 1.0) == Refusal("takes_no_part")
     assert zero.label_is_untouched
     for control in (None, Ledger(), Ledger([release(label_id="another")]), Ledger([release()], another_roster=True)):
-        assert start(opened=OTHER, ledger=control).machine.state is State.JOINING
+        assert start(opened=OTHER, ledger=control).machine.state is PeerState.JOINING
 
 
 @pytest.mark.parametrize("classes", [("yes", "no"), ("no", "yes", "perhaps"), ("noyes", "")])
@@ -145,7 +145,7 @@ def test_a_label_that_was_released_in_another_label_space_is_refused(classes, an
     with pytest.raises(LabelAlreadyReleased, match="label space"):
         ledger.enter(release())
     for control in (Ledger([release()]), Ledger([release(label_space=released.label_space, label_id="another")])):
-        assert start(ledger=control).machine.state is State.JOINING
+        assert start(ledger=control).machine.state is PeerState.JOINING
 
 
 def test_without_the_check_of_the_label_space_the_same_label_is_released_again(monkeypatch):
@@ -162,7 +162,7 @@ def test_another_learner_is_another_round():
     learner = peer().learner
     theirs = type(learner)(keys(8).peer_id, "elsewhere", 1)
     assert start(opened=opened, learner=theirs, ledger=Ledger([release()])).end == SPENT
-    assert start(opened=opened, learner=theirs).machine.state is State.JOINING
+    assert start(opened=opened, learner=theirs).machine.state is PeerState.JOINING
 
 
 def test_a_spent_label_is_refused_in_another_roster_of_the_same_round():
@@ -171,7 +171,7 @@ def test_a_spent_label_is_refused_in_another_roster_of_the_same_round():
     assert zero.effects == one.effects
     assert [fact.about for fact in zero.facts(Rejected)] == ["label spent: '1' was released in another roster"]
     assert zero.label_is_untouched
-    assert six(ledger=Ledger()).machine.state is State.EXCHANGING
+    assert six(ledger=Ledger()).machine.state is PeerState.EXCHANGING
 
 
 SIX_FLIP = open_roster(OTHER_ROSTER).roster.flip_probability
@@ -203,7 +203,7 @@ def test_after_another_roster_limits_are_compared_with_the_local_epsilon():
     hand = six(ledger=ledger, policy=Policy(epsilon=1.0))
     assert hand.end == (Outcome.REFUSED, Reason.POLICY)
     assert "because the label was released in another roster" in hand.facts(Rejected)[-1].about
-    assert six(ledger=Ledger(), policy=Policy(epsilon=1.0)).machine.state is State.EXCHANGING
+    assert six(ledger=Ledger(), policy=Policy(epsilon=1.0)).machine.state is PeerState.EXCHANGING
 
 
 # -- the coins of a deployed peer -----------------------------------------------------------------------------------

@@ -27,7 +27,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Accepted, Answered, Committed, Ended, Flipped, Gathered, Held, Outcome, Reason, Rejected
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Done, GetManifest, Refusal, RosterReply
-from p2p_labeldp.protocol.peer.peer import State
+from p2p_labeldp.protocol.peer.peer import PeerState
 
 REPORTED = (Outcome.REPORTED, None)
 EARLY, AFTER_ASKS = 17.0, 23.9  # in the exchange phase, 16 to 24 s: before the first ask, after the last one
@@ -261,11 +261,11 @@ def closing():
 
 
 STAGES = {
-    State.JOINING: (joining, 1.0),
-    State.COMMITTING: (gathered, DEADLINES.join + 3.2),
-    State.EXCHANGING: (committed, DEADLINES.join + 3.2),
-    State.CLOSING: (closing, DEADLINES.exchange),
-    State.REPORTING: (lambda: reporting()[0], DEADLINES.report),
+    PeerState.JOINING: (joining, 1.0),
+    PeerState.COMMITTING: (gathered, DEADLINES.join + 3.2),
+    PeerState.EXCHANGING: (committed, DEADLINES.join + 3.2),
+    PeerState.CLOSING: (closing, DEADLINES.exchange),
+    PeerState.REPORTING: (lambda: reporting()[0], DEADLINES.report),
 }
 
 
@@ -277,7 +277,7 @@ def test_closing_a_peer_ends_its_round_once(state):
     for _ in range(2):
         hand.machine.close(now)
         hand.settle()
-    sent = state is State.REPORTING
+    sent = state is PeerState.REPORTING
     assert hand.end == ((Outcome.FAILED, Reason.NO_RECEIPT) if sent else (Outcome.ABSTAINED, Reason.NOT_READY))
     assert hand.machine.wake_at() is None
     hand.machine.wake(1000.0)

@@ -13,7 +13,7 @@ from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outco
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.messages import Ask
 from p2p_labeldp.protocol.peer import policy as policies
-from p2p_labeldp.protocol.peer.peer import State
+from p2p_labeldp.protocol.peer.peer import PeerState
 from p2p_labeldp.protocol.peer.policy import Policy
 
 FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05).flip_probability
@@ -58,7 +58,7 @@ def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view):
     assert not hand.facts(Committed)
     for control in (lax, {}):
         hand = wanting(control)
-        assert hand.machine.state is State.EXCHANGING
+        assert hand.machine.state is PeerState.EXCHANGING
         hand.run(DEADLINES.exchange - 1)
         assert len(hand.sent(Ask)) == 1
         assert not hand.facts(Rejected)
@@ -67,11 +67,11 @@ def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view):
 def test_without_the_check_the_same_roster_is_accepted(monkeypatch):
     monkeypatch.setattr(policies, "_against_roster", lambda *_: None)
     for strict, _, _ in LIMITS.values():
-        assert wanting(strict).machine.state is State.EXCHANGING
+        assert wanting(strict).machine.state is PeerState.EXCHANGING
 
 
 def test_a_larger_flip_probability_than_planned_can_satisfy_a_stricter_limit():
-    for flip, expected in ((FLIP, None), (0.3, State.EXCHANGING)):
+    for flip, expected in ((FLIP, None), (0.3, PeerState.EXCHANGING)):
         hand = given(roster(flip_probability=flip), hand=gathered(policy=Policy(local_epsilon=1.0)))
         if expected is None:
             assert hand.end == REFUSED
@@ -86,8 +86,8 @@ def test_a_limit_takes_the_tolerated_losses_into_account():
     limit = (all_hold + three_hold) / 2
     assert all_hold < limit < three_hold
     assert wanting({"epsilon": limit}, **terms).end == REFUSED
-    assert wanting({"epsilon": 1.01 * three_hold}, **terms).machine.state is State.EXCHANGING
-    assert wanting({"epsilon": limit}, **{**terms, "tolerated_loss": 0.05}).machine.state is State.EXCHANGING
+    assert wanting({"epsilon": 1.01 * three_hold}, **terms).machine.state is PeerState.EXCHANGING
+    assert wanting({"epsilon": limit}, **{**terms, "tolerated_loss": 0.05}).machine.state is PeerState.EXCHANGING
 
 
 def test_a_roster_below_the_peers_own_minimum_is_refused():

@@ -12,8 +12,8 @@ from p2p_labeldp.config import config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Listed
 from p2p_labeldp.experiment.running import Run, _Shareable, keep, versions
-from p2p_labeldp.network.round_outcome import collected, evidence_of
 from p2p_labeldp.network.store import KeptReceipt
+from p2p_labeldp.protocol.round_outcome import collected, evidence_of
 from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.result import Accuracy, Noisy, Result, count_outcomes
 from p2p_labeldp.results.run_directory import claimed

@@ -11,7 +11,7 @@ from results.statement.verdicts import OTHER, refused, why_not
 
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network.round_outcome import CollectedRoster
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.statement import Engine, Status, content, verify
 from p2p_labeldp.results.statement import recalculation as accountant

@@ -13,7 +13,7 @@ from results.statement.verdicts import FILES
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.config import Mechanism
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network.round_outcome import CollectedRoster
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results.round_guarantees import of_clusters, of_views
 from p2p_labeldp.results.statement import Engine, Status, content, verify
 from p2p_labeldp.results.statement import untrusted_files as reading

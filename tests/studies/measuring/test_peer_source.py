@@ -7,7 +7,7 @@ import pytest
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.auditing.audit import audit_of_rounds, none_one_or_all
-from p2p_labeldp.auditing.conformance import Verdict
+from p2p_labeldp.auditing.conformance import ConformanceVerdict
 from p2p_labeldp.cli import main
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.errors import ConfigurationError
@@ -48,7 +48,7 @@ def test_many_rounds_of_real_machines_conform_and_a_mate_that_is_not_drawn_is_ca
     """Fails by chance with probability 1e-9."""
     peers = source(peers=128)
     labels = none_one_or_all(peers.whole_rounds(64), 8)
-    assert audit_of_rounds(peers.draw_rounds(labels=labels), flip_probability=0.1).verdict is Verdict.PASS
+    assert audit_of_rounds(peers.draw_rounds(labels=labels), flip_probability=0.1).verdict is ConformanceVerdict.PASS
 
     play = virtual.play
 
@@ -72,7 +72,7 @@ def test_a_wrong_claim_of_the_flip_is_caught():
     """Of 16 clusters of 16 some 160 flipped bits are seen."""
     peers = source(cluster_size=16, peers=128, flip_probability=0.1)
     shown = peers.draw_rounds(labels=none_one_or_all(16, 16))
-    assert audit_of_rounds(shown, flip_probability=0.1).verdict is Verdict.PASS
+    assert audit_of_rounds(shown, flip_probability=0.1).verdict is ConformanceVerdict.PASS
     assert "flip_rate" in audit_of_rounds(shown, flip_probability=0.4).conformance.failed
 
 
@@ -89,7 +89,7 @@ def test_the_bound_counts_whole_rounds_of_the_two_neighbours():
 def test_a_lower_bound_is_found_where_rounds_are_many():
     shown = source(cluster_size=2, peers=200, flip_probability=0.01).draw_rounds(labels=none_one_or_all(200, 2))
     found = audit_of_rounds(shown, flip_probability=0.01, delta=0.01)
-    assert found.verdict is Verdict.PASS
+    assert found.verdict is ConformanceVerdict.PASS
     assert 0.5 < found.bound.epsilon_lower < 4.6
 
 
@@ -149,4 +149,4 @@ def test_real_processes_show_the_rounds_of_the_virtual_ones():
     same = source(engine="virtual", peers=24).draw_rounds(labels=labels)
     assert np.array_equal(real.mates, same.mates)
     assert np.array_equal(real.reports, same.reports)
-    assert audit_of_rounds(real, flip_probability=0.1).verdict is Verdict.PASS
+    assert audit_of_rounds(real, flip_probability=0.1).verdict is ConformanceVerdict.PASS

@@ -7,8 +7,8 @@ import pytest
 from updates.engines.little_study import TERMS, study
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.interface import Where
 from p2p_labeldp.events import Ended, Outcome, Reason, Rejected
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.updates.engines import peers
 from p2p_labeldp.updates.engines.interface import specs_of
@@ -26,7 +26,7 @@ async def shown(monkeypatch, **changes):
 
     monkeypatch.setattr(peers, "fetch_manifest", fetched)
     facts, stopped = [], asyncio.Event()
-    specs = specs_of(study(), learner=Where(LEARNER.peer_id, "127.0.0.1", 1), ordinals=[0])
+    specs = specs_of(study(), learner=Address(LEARNER.peer_id, "127.0.0.1", 1), ordinals=[0])
     await asyncio.wait_for(peers.run_contributors(specs, facts.append, stopped=stopped), 300.0)
     return facts
 

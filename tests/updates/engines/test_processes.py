@@ -13,8 +13,8 @@ from updates.engines.little_study import LABELS, TERMS, study
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.interface import Where
 from p2p_labeldp.events import Averaged, Contributed, Ended, Outcome
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.updates.engines import launcher, virtual
 from p2p_labeldp.updates.engines.interface import TrainedModel, specs_of
 from p2p_labeldp.updates.engines.learner import Order
@@ -122,7 +122,7 @@ class Learner:
 async def test_a_learner_killed_between_rounds_continues_with_the_same_model(tmp_path):
     learner = Learner(tmp_path / "learner.state", QUICK)
     learner.start()
-    where = Where(Keys(bytes.fromhex("22" * 32)).peer_id, "127.0.0.1", learner.port)
+    where = Address(Keys(bytes.fromhex("22" * 32)).peer_id, "127.0.0.1", learner.port)
     peers = asyncio.ensure_future(
         run_contributors(specs_of(study(terms=QUICK), learner=where), lambda _fact: None, stopped=asyncio.Event())
     )

@@ -10,12 +10,11 @@ import pytest
 from protocol.little_run import facts_of
 from updates.engines.little_study import FEATURES, LABELS, TERMS, study
 
-from p2p_labeldp.engines.interface import Where
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Contributed, Ended, Outcome, Rejected
 from p2p_labeldp.network.store import Store
-from p2p_labeldp.protocol.effects import Address
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.updates.engines import population, virtual
 from p2p_labeldp.updates.engines.interface import compute_of, model_of, specs_of, standardised, trained
@@ -63,7 +62,7 @@ def test_without_a_seed_no_two_runs_are_the_same():
 
 
 def test_a_peer_gets_only_its_own_example():
-    (spec,) = specs_of(study(), learner=Where(bytes(32), "learner", 1), ordinals=[3])
+    (spec,) = specs_of(study(), learner=Address(bytes(32), "learner", 1), ordinals=[3])
     assert spec.features == tuple(FEATURES[3])
     assert spec.label == LABELS[3]
     told = msgspec.msgpack.encode(spec)

@@ -9,7 +9,7 @@ import pytest
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from scipy import stats
 
-from p2p_labeldp import keyed_stream
+from p2p_labeldp.randomness import keyed_stream
 
 KEY = bytes(range(32))
 

@@ -10,7 +10,7 @@ from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking
 
 
-class Terms(msgspec.Struct, frozen=True, kw_only=True):
+class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     """Parameters of a round, before it has a key and an opening time. The manifest describes each field."""
 
     classes: tuple[str, ...]
@@ -26,7 +26,7 @@ class Terms(msgspec.Struct, frozen=True, kw_only=True):
     quorum: int = 0
     masking: Masking | None = None
 
-    def slowed(self, factor: float, *, joining: float = 1.0) -> Terms:
+    def slowed(self, factor: float, *, joining: float = 1.0) -> RoundParameters:
         """Returns these parameters with every phase ``factor`` times as long, for a busy computer.
 
         The gossip period stays, because peers wait longer by themselves when exchanges take long.

@@ -44,8 +44,8 @@ from typing import Any, Protocol
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp import keyed_stream
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
+from p2p_labeldp.randomness import keyed_stream
 
 WORDS_PER_PEER = 4
 FLIP_WORD, MATE_WORD = 0, 1
