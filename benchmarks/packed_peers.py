@@ -24,6 +24,7 @@ import numpy as np
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.interface import LocalRound
+from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.events import Ended
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -31,8 +32,6 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 CLUSTER_SIZE = 100
 DEGREE = 4
-GOSSIP_PERIOD = 11.0  # enough for two exchanges per peer on two cores
-DEADLINES = Deadlines(join=70.0, exchange=86.0, closing=107.0, report=115.0)
 TARGET_SECONDS = 120.0
 TARGET_CPU_SECONDS = 240.0
 
@@ -42,8 +41,8 @@ def study_of(
     *,
     per_process: int,
     graph: str = "seeds",
-    deadlines: Deadlines = DEADLINES,
-    gossip_period: float = GOSSIP_PERIOD,
+    deadlines: Deadlines | None = None,
+    gossip_period: float | None = None,
 ) -> LocalRound:
     """Returns peers near the points (0, 0), (20, 0), ... Their first contacts do not depend on clusters."""
     clusters = peers // CLUSTER_SIZE
@@ -52,6 +51,7 @@ def study_of(
     features = np.repeat(centres, CLUSTER_SIZE, axis=0) + rng.uniform(-1.0, 1.0, size=(clusters * CLUSTER_SIZE, 2))
     rng.shuffle(features)
     clustering = Clustering(mean=[0.0, 0.0], scale=[1.0, 1.0], centroids=centres, cluster_of_centroid=range(clusters))
+    pace = phases(peers=peers, engine="processes", clusters=clusters, gossip_period=gossip_period)
     terms = RoundParameters(
         classes=("no", "yes"),
         clustering=clustering.to_payload(),
@@ -59,8 +59,9 @@ def study_of(
         flip_probability=None,
         tolerated_loss=0.05,
         minimum_size=CLUSTER_SIZE // 2,
-        deadlines=deadlines,
-        gossip_period=gossip_period,
+        deadlines=deadlines or pace.deadlines(),
+        gossip_period=pace.gossip_period,
+        quorum=0 if deadlines else len(features),
         study=True,
     )
     return LocalRound(

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import gc
 import sys
-from contextlib import nullcontext
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 from typing import Annotated
 
 import typer
@@ -12,6 +14,8 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say
 from p2p_labeldp.cli.output import table_notes
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+
+YOUNG_OBJECTS = 20_000  # between garbage collections
 
 HELP = """Run one round and train on its reports.
 
@@ -38,6 +42,18 @@ Examples:
 """
 
 
+@contextmanager
+def _rare_collections() -> Iterator[None]:
+    """Collects garbage less often. A run imports many objects that stay, and searching them would take a second."""
+    usual = gc.get_threshold()
+    gc.set_threshold(YOUNG_OBJECTS)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*usual)
+
+
+@_rare_collections()
 def command(
     configuration: data_source.Configuration = None,
     csv: data_source.Csv = None,

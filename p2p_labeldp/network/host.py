@@ -64,6 +64,7 @@ class Host:
         client: Sends its requests.
         sink: Gets every event that others may see.
         store: Gets every event to persist, also private ones. The event must be on disk when it returns.
+            None stores nothing.
         max_connections: As for ``HttpServer``.
         total_rate: As for ``HttpServer``.
     """
@@ -74,7 +75,7 @@ class Host:
         key: SigningKey,
         client: Sender,
         sink: Sink,
-        store: Sink = lambda _fact: None,
+        store: Sink | None = None,
         max_connections: int = 512,
         total_rate: Rate = TOTAL_RATE,
     ) -> None:
@@ -237,7 +238,8 @@ class Host:
         for effect in machine.effects():
             match effect:
                 case Persist(fact):
-                    self._store(fact)
+                    if self._store is not None:
+                        self._store(fact)
                     if (public := exported(fact)) is not None:
                         self._sink(public)
                 case Observed(fact):

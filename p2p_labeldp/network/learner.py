@@ -118,6 +118,7 @@ async def serve(
             collector, elapsed = _collector(
                 await terms(), keys=keys, log=log, store=store or _keep_nothing, proposal=proposal
             )
+            server.server.refuses_first_release = not manifests.is_of_first_release(collector.envelope, keys=keys)
             server.start(collector, elapsed=elapsed)
             for fact in collector.retell(log):
                 retold(fact)

@@ -14,11 +14,11 @@ from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Listening, Outcome, Reason, Rejected, Traffic
-from p2p_labeldp.network.host import Host, Sink, fetch_manifest
+from p2p_labeldp.network.host import FIRST_ANSWER_SECONDS, Host, Sink, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.tls import Tls
-from p2p_labeldp.protocol.manifest import open_manifest
+from p2p_labeldp.protocol.manifest import Manifest, open_manifest
 from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.protocol.stored_events import exported
 
@@ -27,7 +27,8 @@ _log = logging.getLogger(__name__)
 T = TypeVar("T")
 
 FINISH_SECONDS = 1.0  # for the last receipt, after SIGTERM; the whole process has three seconds to end
-OPENING_SECONDS = 1.0  # in which all peers of a local run request the manifest
+OPENING_SECONDS = 0.2  # in which all peers of a local run request the manifest
+ASKING_AT_ONCE = 64  # peers of a process that request the manifest
 PATIENCE_SECONDS = 600.0  # for a learner that is busy, or has not started or opened its round yet
 
 
@@ -58,17 +59,21 @@ async def run_peers(
     """
     scout = Scout(opened)
     learners = frozenset((party.learner.host, party.learner.port) for party in parties)
-    async with HttpClient(apart=learners, tls=None if tls is None else tls.client) as client:
+    keep = learners if len(parties) > 1 else frozenset()  # a single peer has too few requests to gain by it
+    async with HttpClient(apart=learners, keep_alive=keep, tls=None if tls is None else tls.client) as client:
         await asyncio.gather(*(_run_peer(party, client, sink, stopped, scout, watcher, tls) for party in parties))
         sent = client.traffic
         sink(Traffic(peer=parties[0].name, messages=sent.messages_sent, bytes=sent.bytes_sent))
 
 
 class Scout:
-    """Lets one peer of the process ask the learner for the round. The others ask after it has an answer or has given
-    up.
+    """Limits how many peers of a process request the manifest at once.
 
-    So of a thousand peers in a process, only one asks again and again until the round is open.
+    The first peer asks alone, again and again until the round is open. Then the others ask, a few at a time. Otherwise
+    the requests of thousands of peers would time out while they wait for a connection.
+
+    Args:
+        opened: Set when the round is open, if a launcher on this computer has started the learner.
     """
 
     def __init__(self, opened: asyncio.Event | None = None) -> None:
@@ -76,6 +81,7 @@ class Scout:
         self._sent = False
         self._said = False
         self._back = asyncio.Event()
+        self._asking = asyncio.Semaphore(ASKING_AT_ONCE)
 
     async def __aenter__(self) -> None:
         if self._opened is not None:
@@ -84,19 +90,27 @@ class Scout:
         if self._sent:
             await self._back.wait()
         self._sent = True
+        await self._asking.acquire()
 
     async def __aexit__(self, *_: object) -> None:
+        self._asking.release()
         self._back.set()
+
+    def elapsed(self, reply: ManifestReply, manifest: Manifest) -> float:
+        """Returns the seconds since the round opened.
+
+        On a busy computer, the learner's reply can be seconds old when a peer reads it. The peer would then end each
+        phase later than the others. Peers on the learner's computer use the clock that they share with it.
+        """
+        if self._opened is None:
+            return reply.elapsed
+        return min(max(reply.elapsed, time.time() - manifest.opened), reply.elapsed + FIRST_ANSWER_SECONDS)
 
     def waits(self, why: str) -> None:
         """Logs once why there is no round yet."""
         if not self._said:
             self._said = True
             _log.warning("the learner has not opened a round yet; asking again: %s", why)
-
-
-def _keep_nothing(_fact: Event) -> None:
-    """Store for peers without a state file."""
 
 
 async def _run_peer(
@@ -109,7 +123,7 @@ async def _run_peer(
     tls: Tls | None,
 ) -> None:
     assert isinstance(party.keys, Keys)  # the keys of in-memory networks give no security
-    store = party.store or _keep_nothing
+    store = party.store
     host = Host(key=party.keys.signing_key, client=client, sink=sink, store=store)
     try:
         if _abandoned(party, store, sink):
@@ -142,9 +156,11 @@ async def _take_part(
     waiting = scout.waits if party.store is not None else None  # peers of a local run do not log this
 
     async def ask() -> ManifestReply:
+        until = time.monotonic() + patience
         async with scout:
+            left = max(until - time.monotonic(), min(patience, FIRST_ANSWER_SECONDS))
             return await fetch_manifest(
-                client, key, party.learner, host=party.host, port=party.port, patience=patience, waiting=waiting
+                client, key, party.learner, host=party.host, port=party.port, patience=left, waiting=waiting
             )
 
     try:
@@ -157,7 +173,7 @@ async def _take_part(
             sink(Rejected(peer=party.name, about=f"policy: manifest: {getattr(exc, 'detail', '') or exc}"))
             return Outcome.REFUSED, Reason.POLICY
         peer = party.peer(opened)
-        host.start(peer, elapsed=reply.elapsed)
+        host.start(peer, elapsed=scout.elapsed(reply, opened.manifest))
         if await _unless(stopped, _told(host.finished())) is None and peer.waits_for_its_receipt:
             with suppress(TimeoutError):
                 await asyncio.wait_for(host.finished(), FINISH_SECONDS)
@@ -172,7 +188,7 @@ async def _take_part(
     return None
 
 
-def _abandoned(party: PeerSetup, store: Sink, sink: Sink) -> bool:
+def _abandoned(party: PeerSetup, store: Sink | None, sink: Sink) -> bool:
     """Ends the round in which the peer crashed, if that round is over. Returns whether it did."""
     left = party.left_behind(time.time())
     if left:
@@ -180,10 +196,11 @@ def _abandoned(party: PeerSetup, store: Sink, sink: Sink) -> bool:
     return bool(left)
 
 
-def _keep_and_tell(ends: Iterable[Event], store: Sink, sink: Sink) -> None:
+def _keep_and_tell(ends: Iterable[Event], store: Sink | None, sink: Sink) -> None:
     """Stores and publishes final events. They must be on disk first, or a restart could publish another outcome."""
     for fact in ends:
-        store(fact)
+        if store is not None:
+            store(fact)
         if (public := exported(fact)) is not None:
             sink(public)
 

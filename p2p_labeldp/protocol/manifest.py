@@ -30,6 +30,7 @@ KIND = "manifest"
 NEWCOMER_PERIODS = 2
 MIN_GOSSIP_SECONDS = 0.001  # with a period below the resolution of the clock, a peer would gossip in an endless loop
 MAX_GOSSIP_SECONDS = 86_400.0
+GRACE_SECONDS = 5.0  # after the report deadline, for the last receipts; then the round is over in any case
 MAX_OPENED = 253_402_300_799.0  # end of the year 9999
 
 
@@ -159,4 +160,6 @@ def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedMa
     )
 
 
-GRACE_SECONDS = 5.0  # after the report deadline, for the last receipts; then the round is over in any case
+def is_of_first_release(envelope: bytes, *, keys: KeyRing) -> bool:
+    """Whether version 0.1.0 signed this manifest. Its peers send no probes, and can read no later manifest."""
+    return "quorum" not in msgspec.msgpack.decode(keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES).payload)

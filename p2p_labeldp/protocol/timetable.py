@@ -19,19 +19,20 @@ from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "timetable"
-# As long as it took to deliver all rosters. For its roster a peer verifies the records of all members; in the exchange
-# phase it sends a label request and five probes.
+# Length of the exchange phase, in multiples of the time in which all rosters were delivered. For its roster a peer
+# verifies the records of all members; in the exchange phase it sends a label request and five probes.
 EXCHANGE_TIMES = 3.0
 LEAST_EXCHANGE_SECONDS = 1.0
-LEAST_LOCAL_EXCHANGE_SECONDS = 6.0  # if all peers share one machine, which can become busy at any time
-# Peers that share a process verify each record once for all, so they take their rosters much faster than they can send
-# their six requests. These need 9 ms of CPU time, in the first half of the phase.
-EXCHANGE_SECONDS_A_MEMBER = 0.02
+# Peers of a local run share one computer, and wait for its cores instead of the network. Processes need half as long
+# for their exchange as for accepting their rosters, packed peers as long. The rest is a margin for other programs.
+LOCAL_EXCHANGE_TIMES = 1.5
+LEAST_LOCAL_EXCHANGE_SECONDS = 6.0
+EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of a member's six requests; the learner sends each member the timetable too
 REPORT_TIMES, LEAST_REPORT_SECONDS = 0.4, 0.5
 
 
 class Timetable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What is signed: the ends of the phases. ``ends.join`` is the time of signing."""
+    """Signed content of a timetable: the ends of the phases. ``ends.join`` is the time of signing."""
 
     round_id: Hash
     ends: Deadlines
@@ -41,21 +42,25 @@ _decoder = msgspec.msgpack.Decoder(Timetable)
 
 
 def make(
-    opened: OpenedManifest, *, now: float, delivery: float, keys: KeyRing, members: int = 0
+    opened: OpenedManifest, *, now: float, delivery: float, keys: KeyRing, members: int = 0, acceptance: float = 0.0
 ) -> tuple[bytes, Deadlines] | None:
     """Signs a timetable. Returns None if it would not end every phase before the manifest does.
 
     Args:
         opened: The verified manifest.
         now: Seconds after the opening.
-        delivery: Seconds until every member had received its roster once: how fast all peers are together.
-        keys: The learner's.
+        delivery: Seconds until every member had received its roster once.
+        keys: The learner's keys.
         members: Number of members of all clusters.
+        acceptance: Seconds until most members had accepted their rosters.
     """
     latest = opened.manifest.deadlines
-    least = LEAST_LOCAL_EXCHANGE_SECONDS if opened.manifest.study else LEAST_EXCHANGE_SECONDS
+    if opened.manifest.study:
+        needed = max(LEAST_LOCAL_EXCHANGE_SECONDS, LOCAL_EXCHANGE_TIMES * max(delivery, acceptance))
+    else:
+        needed = max(LEAST_EXCHANGE_SECONDS, EXCHANGE_TIMES * delivery)
     for_all = min(EXCHANGE_SECONDS_A_MEMBER * members, latest.exchange - latest.join)
-    exchange = now + max(least, for_all, EXCHANGE_TIMES * delivery)
+    exchange = now + max(needed, for_all)
     closing = exchange + latest.closing - latest.exchange
     report = closing + max(LEAST_REPORT_SECONDS, REPORT_TIMES * delivery)
     ends = Deadlines(join=now, exchange=exchange, closing=closing, report=report)
@@ -68,8 +73,8 @@ def open_timetable(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest) ->
     """Verifies a timetable of this round, signed by its learner.
 
     Raises:
-        AuthenticationFailed: Not signed by the learner.
-        MalformedMessage: Of another round, with impossible times, or later than the manifest.
+        AuthenticationFailed: The learner did not sign it.
+        MalformedMessage: It is for another round, has impossible times, or is later than the manifest.
     """
     signed = keys.verify(KIND, envelope, max_bytes=MAX_RECORD_BYTES)
     if signed.peer_id != opened.learner:
@@ -99,5 +104,5 @@ def contradict(first: bytes, second: bytes, *, keys: KeyRing, opened: OpenedMani
 
 
 def followed(roster: bytes, timetable: bytes) -> bytes:
-    """What a ready record names: the digest of the roster and, if its signer has one, of the timetable."""
+    """Returns the digest that a ready record contains: of the roster, and of the timetable if there is one."""
     return hashlib.sha256(roster + timetable).digest() if timetable else roster

@@ -11,6 +11,7 @@ from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import timetable
+from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Ask, Begin, GetManifest, Probe, RosterReply
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
@@ -247,4 +248,23 @@ def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_
     """Peers that share a process do that. A thousand of them need 9 s of CPU time for their requests."""
     parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
     made = partial(timetable.make, parties.opened, now=1.0, delivery=0.5, keys=parties.learner_keys)
-    assert [made(members=members)[1].exchange - 1 for members in (10, 1000, 10_000)] == [6, 20, 30]
+    assert [made(members=members)[1].exchange - 1 for members in (10, 1000, 10_000)] == [6, 10, 30]
+
+
+@pytest.mark.parametrize(("local", "seconds"), [(True, 15), (False, 24)])
+def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, local, seconds):
+    parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
+    opened = replace(parties.opened, manifest=msgspec.structs.replace(parties.opened.manifest, study=local))
+    _, ends = timetable.make(opened, now=1.0, delivery=8.0, acceptance=10.0, keys=parties.learner_keys)
+    assert ends.exchange - 1 == seconds
+
+
+@pytest.mark.parametrize("limit", [3, PEERS])
+def test_the_learner_limits_its_pending_messages_and_still_reaches_every_member(limit, monkeypatch):
+    monkeypatch.setattr(early_endings, "MAX_PENDING", limit)
+    played = scene().play()
+    for kind in "RosterReply", "Begin":
+        sent = [event.at for event in played.facts(events.Exchanged) if event.about == kind]
+        assert sent.count(min(sent)) == limit
+    assert set(played.ends().values()) == {REPORTED}
+    assert ends_at(played) < LATEST.join

@@ -14,7 +14,7 @@ from p2p_labeldp.network.learner import MAX_CONNECTIONS
 
 PEER_BYTES = 10_800_000  # private memory and page tables (10.0 MB), and the kernel's other data of a process
 SHARED_BYTES = 300_000_000  # launcher, learner and zygote with all they import: 205 MB for 80 peers
-PEER_PROCESSES = 2  # its only thread, and one in which uvloop looks up addresses
+PEER_PROCESSES = 1  # its only thread
 SHARED_PROCESSES = 16  # launcher, learner and zygote, with the threads of their libraries
 PEER_DESCRIPTORS = 32  # open files of a peer process: its listener, event loop, log and a few connections
 SHARED_DESCRIPTORS = 64  # open files of the learner, besides one connection for each peer

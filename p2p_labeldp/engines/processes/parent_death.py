@@ -7,10 +7,17 @@ import os
 import resource
 import signal
 import sys
+from functools import cache
 
 from p2p_labeldp.errors import ConfigurationError
 
 _PR_SET_PDEATHSIG = 1
+
+
+@cache
+def _libc() -> ctypes.CDLL:
+    """Loads the C library once, so that forked children share it."""
+    return ctypes.CDLL(None, use_errno=True)
 
 
 def tie(parent: int) -> None:
@@ -23,7 +30,7 @@ def tie(parent: int) -> None:
     """
     if sys.platform != "linux":
         raise ConfigurationError("the engine 'processes' needs Linux; use --engine virtual")
-    if ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0) != 0:
+    if _libc().prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0) != 0:
         raise OSError(ctypes.get_errno(), "prctl(PR_SET_PDEATHSIG) failed")
     if os.getppid() != parent:
         os._exit(1)

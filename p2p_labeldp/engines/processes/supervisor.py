@@ -14,7 +14,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from typing import IO, TypeVar
 
@@ -87,25 +87,28 @@ def conduct(
     _widen(write_fd)
     processes: list[subprocess.Popen[bytes]] = []
     try:
-        with os.fdopen(read_fd, "rb") as incoming:
+        with os.fdopen(read_fd, "rb") as incoming, ExitStack() as unused:
             host, port = block.address(0)
             learning = _start(learner, write_fd, processes, host, str(port), talks=True)
             assert learning.stdin is not None
             assert learning.stdout is not None
-            where = _announced(learning.stdout)
             batches, zygotes_end = socket.socketpair()
             waiting_fd, opened_fd = os.pipe()  # closed when the round opens, so that peers need not ask repeatedly
+            opened = unused.enter_context(os.fdopen(opened_fd, "wb"))
+            unused.enter_context(batches)
             with zygotes_end, os.fdopen(waiting_fd):
                 fds = zygotes_end.fileno(), waiting_fd
                 forking = _start(zygote, write_fd, processes, *map(str, fds), more_fds=fds)
             os.close(write_fd)
             write_fd = -1
+            where = _announced(learning.stdout)
+            unused.pop_all()  # from here on, their users close them
             opening = Opening(
                 peers=peers,
                 learner=learning.stdin,
                 order=order,
                 give_up=forking.kill,
-                opened=os.fdopen(opened_fd, "wb"),
+                opened=opened,
             )
             threading.Thread(target=_feed, args=(batches, prepare, specs, where, packed), daemon=True).start()
             threading.Thread(target=_stop_after, args=(forking, learning), daemon=True).start()

@@ -44,6 +44,7 @@ from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 WARM_PEERS, WARM_ROUNDS = 12, 20  # the interpreter rewrites a function's bytecode after some eight calls
+YOUNG_OBJECTS = 5000  # between garbage collections; with Python's 700, the objects of pending requests grow old
 NICENESS = 5  # of peers, so that the zygote and the learner still get CPU time
 _decoder = msgspec.msgpack.Decoder(list[PeerSpec])
 
@@ -75,6 +76,7 @@ def fork_batches(warm: Callable[[], None], run_batch: RunBatch) -> int:
     warm()
     gc.collect()
     gc.freeze()  # the collector would write to every shared page
+    gc.set_threshold(YOUNG_OBJECTS)
     with socket.socket(fileno=batches_fd) as batches:
         while (message := _next_message(batches)) is not None:
             kind, batch_fd = message
@@ -127,6 +129,7 @@ def warm_up() -> None:
         deadlines=Deadlines(join=12.0, exchange=16.0, closing=22.0, report=24.0),
         gossip_period=1.0,
         study=True,
+        quorum=WARM_PEERS,
     )
     neighbours = [[(i + 1) % WARM_PEERS] for i in range(WARM_PEERS)]
     features, labels = np.zeros((WARM_PEERS, 2)), np.zeros(WARM_PEERS, np.int64)
@@ -135,7 +138,7 @@ def warm_up() -> None:
     for i in range(WARM_ROUNDS):
         keys.open(keys.seal(keys.sealing_public, b"warm", info=b"up"), info=b"up")
         keys.verify("warm", keys.sign("warm", i.to_bytes(1, "big")))
-    loops.run(talk_to_oneself(keys), parties=1)
+    loops.run(talk_to_oneself(keys))
 
 
 async def talk_to_oneself(keys: Keys) -> None:
@@ -179,7 +182,7 @@ def _child(zygote: int, facts_fd: int, batches_fd: int, batch_fd: int, run_batch
 
 def _run_batch(data: bytes, sink: Sink) -> None:
     specs = _decoder.decode(data)
-    loops.run(_run(specs, sink), parties=len(specs))
+    loops.run(_run(specs, sink))
 
 
 def _party(spec: PeerSpec) -> PeerSetup:

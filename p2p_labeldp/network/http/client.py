@@ -30,7 +30,7 @@ from p2p_labeldp.errors import (
 )
 from p2p_labeldp.network.http import posting
 from p2p_labeldp.network.http.connection_limit import ConnectionLimit, HostPort
-from p2p_labeldp.network.http.conventions import CONTENT_TYPE, MAX_BODY_BYTES, ROUTE, TOO_MANY
+from p2p_labeldp.network.http.conventions import CONTENT_TYPE, MAX_BODY_BYTES, ROUTE, TOO_MANY, USER_AGENT
 from p2p_labeldp.network.http.posting import Unreadable
 from p2p_labeldp.protocol.address import Destination, authority, format_address
 
@@ -66,6 +66,8 @@ class HttpClient:
         local_host: Address to connect from. By default the system chooses it.
         tls: Use TLS with this context. Without it connections are plain.
         proxy: URL of an HTTP proxy for all requests.
+        keep_alive: Hosts and ports whose connections stay open for the next request. Never name a peer here: after a
+            label request, messages to the selected member would be faster than others, and so reveal the selection.
     """
 
     def __init__(
@@ -79,6 +81,7 @@ class HttpClient:
         local_host: str | None = None,
         tls: ssl.SSLContext | None = None,
         proxy: str | None = None,
+        keep_alive: frozenset[HostPort] = frozenset(),
     ) -> None:
         if max_connections < 1:
             raise ConfigurationError(f"{max_connections} given; 1 or more are possible", field="max_connections")
@@ -89,7 +92,9 @@ class HttpClient:
         self._tls = tls
         self._proxy = proxy
         self._connections = ConnectionLimit(in_all=max_connections, to_one=to_one, apart=apart)
-        self._session: aiohttp.ClientSession | None = None  # created by the first request: it needs the running loop
+        self._keep_alive = keep_alive
+        # By whether they keep connections. The first request creates each, because a session needs the running loop.
+        self._sessions: dict[bool, aiohttp.ClientSession] = {}
 
     async def __aenter__(self) -> Self:
         return self
@@ -97,9 +102,8 @@ class HttpClient:
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        if self._session is not None:
-            await self._session.close()
-            self._session = None
+        while self._sessions:
+            await self._sessions.popitem()[1].close()
 
     async def post(self, key: SigningKey, to: Destination, body: bytes, *, timeout: float) -> bytes:
         """Sends ``body`` to ``to`` and returns the body of its response.
@@ -130,8 +134,9 @@ class HttpClient:
             raise PeerUnreachable(f"{format_address(to)} can't be reached: {error}") from error
 
     async def _exchange(self, key: SigningKey, to: Destination, body: bytes) -> bytes:
-        if self._session is None:
-            self._session = posting.open_session(local_host=self._local_host)
+        keep = (to.host, to.port) in self._keep_alive
+        if keep not in self._sessions:
+            self._sessions[keep] = posting.open_session(local_host=self._local_host, keep_alive=keep)
         host = authority(to.host, to.port)
         signed = sign_request(
             key,
@@ -151,11 +156,11 @@ class HttpClient:
             to.host,
             to.port,
             ROUTE,
-            {"host": host, **signed},
+            {"host": host, "user-agent": USER_AGENT, **signed},
             body,
             longest=self._max_body,
             tls=self._tls,
-            session=self._session,
+            session=self._sessions[keep],
             proxy=self._proxy,
         )
         try:

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from multidict import CIMultiDictProxy
 
 ROUTE = "/p2p/v1"
 CONTENT_TYPE = "application/vnd.p2p-labeldp"
 REFUSAL_TYPE = "text/plain"
+USER_AGENT = "p2p-labeldp/2"  # with the version of the protocol
 TOO_MANY = 429  # Too Many Requests (RFC 6585, section 4)
 
 MAX_BODY_BYTES = 1 << 20
 MAX_FIELD_BYTES = 1024  # of a name or a value; our longest value has 370
-MAX_FIELDS = 32  # our requests have 8
+MAX_FIELDS = 32  # our requests have 9
 
 # Fields that we read. If one is repeated, a proxy and we could each use another value. Other fields can be repeated.
 _READ = (
@@ -44,6 +47,14 @@ class Unfit(Exception):
 def repeated_field(fields: CIMultiDictProxy[str]) -> str | None:
     """Returns the name of a field that we read and that is repeated, or None."""
     return next((name for name in _READ if len(fields.getall(name, ())) > 1), None)
+
+
+def is_of_first_release(fields: Sequence[tuple[bytes, bytes]]) -> bool:
+    """Whether a request with these raw fields comes from version 0.1.0.
+
+    That version does not name itself. Unlike aiohttp, it ends its header with a field ``connection`` in lower case.
+    """
+    return fields[-1] == (b"connection", b"close") and all(name.lower() != b"user-agent" for name, _ in fields)
 
 
 def is_encoded(fields: CIMultiDictProxy[str]) -> bool:

@@ -16,6 +16,7 @@ from p2p_labeldp.errors import RemoteProtocolError
 from p2p_labeldp.network.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS, is_encoded, repeated_field
 
 CACHED_URLS = 1 << 12
+IDLE_SECONDS = 2.0  # of a kept connection; much less than the time after which the server closes it
 
 _IP_BIND_ADDRESS_NO_PORT = 24  # Linux; the socket module has this name since Python 3.12
 
@@ -33,19 +34,19 @@ class Answer:
     body: bytes
 
 
-def open_session(*, local_host: str | None = None) -> aiohttp.ClientSession:
+def open_session(*, local_host: str | None = None, keep_alive: bool = False) -> aiohttp.ClientSession:
     """Creates a session that adds nothing of its own: no cookies, redirects, proxies or compression.
 
-    Each request gets a new connection, which closes after the response. If a label request left its connection open,
-    later messages to the selected member would be faster than those to others, and so reveal the selection. The session
-    has no timeout and no limit on connections: its user has both.
+    The session has no timeout and no limit on connections: its user has both.
 
     Args:
         local_host: Address to connect from. By default the system chooses it.
+        keep_alive: Whether a connection stays open for the next request. By default it closes after the response.
     """
     connector = aiohttp.TCPConnector(
         limit=0,
-        force_close=True,
+        force_close=not keep_alive,
+        keepalive_timeout=IDLE_SECONDS if keep_alive else None,
         use_dns_cache=False,
         local_addr=None if local_host is None else (local_host, 0),
         socket_factory=None if local_host is None else _bindable_socket,

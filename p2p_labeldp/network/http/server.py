@@ -8,6 +8,7 @@ word, and is signed like every other response:
     400 malformed              not HTTP, a field that we read is repeated, or the handler could not decode the body
     401 authentication_failed  the signature does not verify; the log has the reason
     401 clock_skew S           it verifies, but the clocks differ by more than S seconds
+    403 this_peer_is_too_old…  a peer of version 0.1.0 cannot take part in the learner's round
     404 path, 405 method, 408 slow, 411 length, 413 size, 415 type
     409 replayed               the nonce was used before
     409 roster_mismatch, 422 refused  by the handler
@@ -29,7 +30,7 @@ import ssl
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import cast
+from typing import Any, cast
 
 import aiohttp
 from aiohttp import web
@@ -63,6 +64,7 @@ from p2p_labeldp.network.http.conventions import (
     TOO_MANY,
     Unfit,
     is_encoded,
+    is_of_first_release,
     repeated_field,
 )
 from p2p_labeldp.network.http.rate_limit import Limiter, Rate
@@ -123,6 +125,7 @@ class HttpServer:
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self.traffic = TrafficCount()
+        self.refuses_first_release = False
         self._key = key
         self._handler = handler
         self._clock = wall_clock
@@ -149,11 +152,14 @@ class HttpServer:
         """
         assert self._listener is None
         try:
+            # uvloop would start a thread to look up even a numeric address, in each of a thousand processes.
+            place: dict[str, Any] = {"host": host, "port": port}
+            if host.replace(".", "").isdigit():
+                place = {"sock": socket.create_server((host, port))}
             self._listener = await asyncio.get_running_loop().create_server(
                 self.connection if tls is None else lambda: Secured(self.connection(), tls),
-                host,
-                port,
                 backlog=ACCEPTED_AT_ONCE,
+                **place,
             )
             for listening in self._listener.sockets:
                 with socket.fromfd(listening.fileno(), listening.family, listening.type) as same:
@@ -323,6 +329,8 @@ class HttpServer:
         )
         self._nonces.accept(sender.public, sender.nonce, now=now)
         self._charge(self._senders, sender.public)
+        if self.refuses_first_release and is_of_first_release(request.raw_headers):
+            raise Unfit(403, "this_peer_is_too_old_please_upgrade_it")  # that version prints this word for its user
         return sender
 
     def _refusal(self, request: web.BaseRequest | None, unfit: Unfit) -> web.Response:

@@ -57,6 +57,8 @@ LAST_PERIODS = 12  # before the join deadline, with the normal pace in any case
 # Shortest pause, in multiples of the time that the last exchanges took. Without it, 455 peers on a busy computer sent
 # 72,611 messages, and none reported.
 BUSY_TIMES = 4.0
+# With a timetable, the round waits for the last ready record. The hubs have it first, and the load is soon over.
+TIMED_HUB_VISITS, TIMED_BUSY_TIMES = 4, 1.0
 PATIENCE_PERIODS = 3  # timeout of an exchange; a suspended member must not delay the others
 MIN_PATIENCE_SECONDS = 1.0
 # Exchanges without a reply yet. While joining, a second one helps if the first is lost. In the short closing phase, it
@@ -137,6 +139,7 @@ class Dissemination:
         self._quiet = 0
         self._let_pass = False  # the last tick, waiting for a reply
         self._took = 0.0  # seconds that the last exchanges took, on average
+        self._busy_times, self._max_hub_visits = BUSY_TIMES, dict(HUB_VISITS)
         self.told_by: set[bytes] = set()  # members that have told this peer which members they know
         self._pending: collections.Counter[Topic] = collections.Counter()
         self._hub_visits: collections.Counter[Topic] = collections.Counter()
@@ -181,7 +184,7 @@ class Dissemination:
         With hubs, all members have all records after two visits, which is about half of the exchanges needed without. A
         crashed or silent hub costs one or two exchanges, and a malicious one all visits, but never the whole phase.
         """
-        if self._hub_visits[topic] >= HUB_VISITS[topic]:
+        if self._hub_visits[topic] >= self._max_hub_visits[topic]:
             return None
         self._hub_visits[topic] += 1
         others = [hub for hub in hubs(members, self._point) if hub != self._me]
@@ -190,7 +193,7 @@ class Dissemination:
     def _done_with_hubs(self, topic: Topic, now: float) -> None:
         """Stops visiting hubs. In the closing phase, the next exchange follows without the pause after a first
         visit."""
-        self._hub_visits[topic] = HUB_VISITS[topic]
+        self._hub_visits[topic] = self._max_hub_visits[topic]
         if topic is Topic.CLOSING:
             self._machine.hasten_alarm(ALARM, now + self._jitter(self._period))
 
@@ -222,6 +225,9 @@ class Dissemination:
     def full_pace(self, now: float, *, within: float) -> None:
         """Gossips often enough to finish ``within`` this number of seconds, and at least as often as before."""
         self._quiet = 0
+        if self.closing is not None and self.closing.timed:
+            self._took, self._busy_times = 0.0, TIMED_BUSY_TIMES
+            self._max_hub_visits[Topic.CLOSING] = TIMED_HUB_VISITS
         self._period = min(self._period, within / TICKS_A_PHASE)
         self._machine.set_alarm(ALARM, now + self._rng.random() * FIRST_TICK_PERIODS * self._period)
 
@@ -234,7 +240,7 @@ class Dissemination:
         self._machine.set_alarm(ALARM, now + self._jitter(pause))
 
     def _jitter(self, seconds: float) -> float:
-        return max(seconds, BUSY_TIMES * self._took) * self._rng.uniform(*JITTER)
+        return max(seconds, self._busy_times * self._took) * self._rng.uniform(*JITTER)
 
     def _news(self, now: float) -> None:
         self._quiet = 0

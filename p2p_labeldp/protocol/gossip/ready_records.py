@@ -69,6 +69,11 @@ class ReadyRecords:
         """Counts only ready records whose signers follow this timetable, from now on."""
         self._named = followed(self._roster.digest, timetable)
 
+    @property
+    def timed(self) -> bool:
+        """Whether the peer follows a timetable, so that its closing phase ends as soon as it has all records."""
+        return self._named != self._roster.digest
+
     def declare(self, *, holding: bool) -> None:
         """Signs and adds the peer's own ready record.
 

@@ -1,12 +1,13 @@
 """How a learner ends phases early: it sends each member its roster, and then all members one timetable.
 
-It signs the timetable when all members have accepted their rosters, or have had the time to. This is always before the
+It signs the timetable when all members have accepted their rosters, or after a timeout. This is always before the
 manifest's join deadline, so no peer has selected a member yet. If in any cluster fewer members than its holding minimum
-have accepted, the deadlines of the manifest stay. A member that hears of neither message follows the manifest.
+have accepted, the deadlines of the manifest stay. A member that gets neither message follows the manifest.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable
 
 from p2p_labeldp.crypto.keys import KeyRing
@@ -22,6 +23,9 @@ SEND_SECONDS = 10.0
 # Until a member that was not ready, or did not reply, gets its message again. More than half a period, because a roster
 # must list everyone whom a peer knew half a period before it came: also those of whom it hears after the first message.
 AGAIN_PERIODS = 0.6
+MAX_AGAIN_SECONDS = 2.0  # the gossip period of a large local run is almost a minute
+MAX_PENDING = 512  # messages without a reply; further ones would time out while they wait for a connection
+PROMPT_SHARE = 0.9  # of the members, whose speed counts; the last ones have mostly waited for a repeated message
 DELIVERY_ALARM, TIMETABLE_ALARM = "deliver", "timetable"
 
 
@@ -51,9 +55,11 @@ class EarlyEndings:
         self._delivery = 0.0  # seconds until the last member replied to its first message; lost ones don't count
         self._to_deliver: dict[Address, list[Message]] = {}  # for each member, the next message first
         self._unheard: set[Address] = set()  # members that have not replied to their first message
-        self._accepted: dict[Address, None] = {}  # in the order of their replies: a set would have a random one
+        self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, the first one first
         self._again: list[Address] = []
-        self._pause = AGAIN_PERIODS * opened.manifest.gossip_period
+        self._pause = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
+        self._waiting: deque[Address] = deque()  # members whose next message is due
+        self._pending = 0
         self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
         self._until = 0.0
 
@@ -76,13 +82,22 @@ class EarlyEndings:
         self._unheard = set(self._to_deliver)
         self._until = min(now + latest.exchange - latest.join, latest.join)
         self._machine.set_alarm(TIMETABLE_ALARM, self._until)
-        for member in self._to_deliver:
-            self._send(member, now)
+        self._deliver(self._to_deliver, now)
+
+    def _deliver(self, members: Iterable[Address], now: float) -> None:
+        """Sends these members their next message, after the members that already wait for theirs."""
+        self._waiting.extend(members)
+        while self._waiting and self._pending < MAX_PENDING:
+            if (member := self._waiting.popleft()) in self._to_deliver:
+                self._pending += 1
+                self._send(member, now)
 
     def _send(self, member: Address, now: float) -> None:
         message = self._to_deliver[member][0]
 
         def heard(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            self._pending -= 1
+            self._deliver((), now)
             if member in self._unheard:
                 self._unheard.remove(member)
                 if reply is not None:
@@ -96,37 +111,41 @@ class EarlyEndings:
                     self._machine.set_alarm(DELIVERY_ALARM, now + self._pause)
                 return
             if isinstance(message, RosterReply) and reply == Done():
-                self._accepted[member] = None
+                self._accepted[member] = now - self._began
             self._confirmed(member, final=reply != Done(), now=now)
 
         self._machine.send(member, message, heard, now, now + SEND_SECONDS)
 
     def _confirmed(self, member: Address, *, final: bool, now: float) -> None:
-        """A member has taken its message, or never will."""
+        """Called when a member has accepted its message, or has refused it for good (``final``)."""
         left = self._to_deliver[member]
         del left[: len(left) if final else 1]
         if left:
-            self._send(member, now)
+            self._deliver([member], now)
             return
         del self._to_deliver[member]
         if not self._to_deliver:
             self._machine.hasten_alarm(TIMETABLE_ALARM, now)
 
     def on_deliver(self, now: float) -> None:
-        """Sends again what was not taken."""
+        """Repeats the messages that were not accepted."""
         again, self._again = self._again, []
-        for member in again:
-            if member in self._to_deliver:
-                self._send(member, now)
+        self._deliver(again, now)
 
     def on_timetable(self, now: float) -> None:
-        """All members have accepted their rosters, or have had the time to. At its second call the exchange is over."""
+        """Signs and sends the timetable. The second call, at the end of the exchange phase, stops all deliveries."""
         made = None
         if self._clusters and all(
             sum(member in self._accepted for member in members) >= least for least, members in self._clusters
         ):
+            acceptance = list(self._accepted.values())[int(PROMPT_SHARE * len(self._accepted))]
             made = timetable.make(
-                self._opened, now=now, delivery=self._delivery, keys=self._keys, members=len(self._accepted)
+                self._opened,
+                now=now,
+                delivery=self._delivery,
+                keys=self._keys,
+                members=len(self._accepted),
+                acceptance=acceptance,
             )
         self._clusters = []
         if made is None:
@@ -134,13 +153,12 @@ class EarlyEndings:
             return
         envelope, ends = made
         self._signed(envelope, ends, now)
-        self._pause = AGAIN_PERIODS * min(self._opened.manifest.gossip_period, ends.exchange - now)
+        self._pause = min(self._pause, AGAIN_PERIODS * (ends.exchange - now))
         self._machine.set_alarm(TIMETABLE_ALARM, ends.exchange)
         for left in self._to_deliver.values():
             left.append(Begin(envelope))
-        for member in self._accepted:
-            self._to_deliver[member] = [Begin(envelope)]
-            self._send(member, now)
+        self._to_deliver.update({member: [Begin(envelope)] for member in self._accepted})
+        self._deliver(self._accepted, now)
 
     def end(self) -> None:
         """Delivers nothing more."""
@@ -149,7 +167,7 @@ class EarlyEndings:
             self._machine.clear_alarm(alarm)
 
     def release(self, now: float) -> None:
-        """All reports are here: no member needs another one any more. In a local run the launcher ends the peers."""
+        """Tells all members that they can exit, because all reports are here. In a local run the launcher ends them."""
         if not self._opened.manifest.study:
             for member in self._accepted:
                 self._machine.send(member, Done(), lambda *_: None, now, now + SEND_SECONDS)

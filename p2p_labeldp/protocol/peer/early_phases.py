@@ -19,7 +19,17 @@ from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.messages import AnyMessage, Contradiction, Done, GetRoster, Message, Refusal, RosterReply
+from p2p_labeldp.protocol.messages import (
+    AnyMessage,
+    Contradiction,
+    Done,
+    GetRoster,
+    Message,
+    Push,
+    Refusal,
+    RosterReply,
+    Topic,
+)
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
@@ -30,7 +40,7 @@ TOLD_BY = 2  # other members that must have told a peer whom they know, before i
 LEAST_SECONDS = 0.5  # that must be left of the exchange phase
 ASK_SECONDS = 1.0  # until the first request for the timetable, or a gossip period if that is longer
 MAX_ASK_TIMES = 16  # each further pause is twice as long, up to so many times the first
-ALARM = "timetable"
+ALARM, RECORD_ALARM = "timetable", "own record"
 
 
 class EarlyPhases:
@@ -60,8 +70,21 @@ class EarlyPhases:
         self._comparing = comparing
         self._pause = 0.0  # until the next request for the timetable
 
+    def send_record(self, now: float) -> None:
+        """Sends the learner this peer's record until it replies. Joining ends early only with the records of all."""
+        peer = self._peer
+
+        def replied(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            if reply is None:
+                peer.set_alarm(RECORD_ALARM, now + peer.period)
+
+        own = peer.directory.find(peer.keys.peer_id)
+        if own is not None and peer.state is PeerState.JOINING:
+            push = Push(peer.opened.round_id, Topic.DIRECTORY, (own.envelope,))
+            peer.send(peer.learner, push, replied, now, peer.deadlines.join)
+
     def take_roster(self, message: RosterReply | Refusal, now: float) -> Message:
-        """Takes the learner's roster, or its word that there is none for a cluster of one."""
+        """Takes the learner's roster, or its notice that there is none for a cluster of one."""
         peer = self._peer
         if not peer.opened.manifest.quorum:
             return Refusal("not_for_a_peer")
@@ -83,7 +106,7 @@ class EarlyPhases:
         return Refusal("refused") if peer.over else Done()
 
     def _too_early(self, message: RosterReply | Refusal, now: float) -> Refusal | None:
-        """Why this peer does not take a roster yet, if it does not."""
+        """Returns why this peer does not take a roster yet, or None if it does."""
         peer, manifest = self._peer, self._peer.opened.manifest
         if isinstance(message, Refusal):  # a peer that knows others fetches its roster at the join deadline
             return Refusal("not_alone") if len(peer.directory.mates) > 1 else None
@@ -101,7 +124,7 @@ class EarlyPhases:
         return None
 
     def took_roster(self, now: float) -> None:
-        """The roster is accepted: waits for the timetable, if there can be one."""
+        """Called when the roster is accepted. Waits for the timetable, if there can be one."""
         peer = self._peer
         if peer.opened.manifest.quorum and not peer.timetable and now < peer.opened.manifest.deadlines.join:
             self._pause = max(ASK_SECONDS, peer.period)

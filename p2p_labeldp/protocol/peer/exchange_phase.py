@@ -13,7 +13,7 @@ from p2p_labeldp.protocol.peer.state import SLOWEST_AGAIN, Participant, PeerStat
 from p2p_labeldp.protocol.stored_events import AnsweredWith, AskedFor, HeldBox, ReadyWith
 
 ASK_SHARES = 0.5, 0.75  # part of the exchange phase in which peers send their first request; all have a roster by then
-CLOSING_TIMES = 0.6  # time for gossip about ready records, in multiples of the exchange phase of a timetable
+CLOSING_TIMES = 0.8  # time for gossip about ready records, in multiples of the exchange phase of a timetable
 
 
 class ExchangePhase:

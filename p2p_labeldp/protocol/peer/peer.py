@@ -180,6 +180,7 @@ class Peer(Participant):
             "snapshot": self._joining.on_snapshot,
             "join": self._joining.on_join_deadline,
             "roster": self._joining.on_fetch_roster,
+            early_phases.RECORD_ALARM: self._early.send_record,
             early_phases.ALARM: self._early.on_ask,
             "first ask": self._exchanging.on_first_ask,
             "ask": self._exchanging.on_ask,
@@ -229,8 +230,7 @@ class Peer(Participant):
             return
         self._enter(now)
         if self.opened.manifest.quorum:
-            own = Push(self.opened.round_id, Topic.DIRECTORY, (self._own,))
-            self.send(self.learner, own, lambda *_: None, now, d.join)
+            self._early.send_record(now)
         self._set_off(now)
         self.set_alarm("snapshot", d.join - self.period / 2)
         self.set_alarm("join", d.join)

@@ -203,3 +203,16 @@ def test_ready_records_of_another_timetable_do_not_count():
     say(hand, Push(OPENED.round_id, Topic.CLOSING, (envelope,)), ENDS.exchange, sender=keys(2))
     assert len(hand.machine.my.closing.records) == 1
     assert hand.sent(Probe)
+
+
+def test_a_peer_sends_the_learner_its_record_until_the_learner_replies():
+    hand = Hand(peer(1, opened=OPENED))
+    hand.start()
+    (first,) = hand.sent(Push)
+    hand.machine.failed(first.send_id, "timeout", 1.0)
+    hand.run(2.5)
+    _, second = hand.sent(Push)
+    assert (second.to, second.message) == (first.to, first.message)
+    hand.answer(second, Done(), 2.5)
+    hand.run(NOW)
+    assert len(hand.sent(Push)) == 2

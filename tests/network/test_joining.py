@@ -1,0 +1,101 @@
+"""How the peers of a process get their manifest, and what a peer of version 0.1.0 gets instead."""
+
+import asyncio
+import time
+from functools import partial
+
+import msgspec
+import pytest
+
+from network.over_http import wire
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.network.host import FIRST_ANSWER_SECONDS, fetch_manifest
+from p2p_labeldp.network.http import HttpClient
+from p2p_labeldp.network.learner import Proposal, serve
+from p2p_labeldp.network.peers import ASKING_AT_ONCE, Scout
+from p2p_labeldp.protocol.messages import GetManifest, ManifestReply
+
+LEARNER, ROUND_SECRET = Keys(b"L" * 32), b"R" * 32
+
+
+@pytest.fixture
+def terms(study_of):
+    return study_of().terms.slowed(100)
+
+
+def manifest_of(terms, *, age=0.0):
+    return terms.manifest(round_key=Keys(ROUND_SECRET).sealing_public, opened=time.time() - age)
+
+
+async def test_the_first_peer_of_a_process_asks_alone_and_the_others_a_few_at_a_time():
+    scout, asking, seen = Scout(), set(), []
+
+    async def ask(number):
+        async with scout:
+            asking.add(number)
+            await asyncio.sleep(0)
+            seen.append(len(asking))
+            asking.remove(number)
+
+    await asyncio.gather(*map(ask, range(500)))
+    assert (seen[0], max(seen), len(seen)) == (1, ASKING_AT_ONCE, 500)
+
+
+@pytest.mark.parametrize(("age", "elapsed"), [(3.0, 3.0), (-3600.0, 1.0), (3600.0, 1.0 + FIRST_ANSWER_SECONDS)])
+def test_only_a_launched_peer_corrects_a_stale_reply_by_the_clock(terms, age, elapsed, monkeypatch):
+    monkeypatch.setattr(time, "time", lambda: float(wire.NOW))
+    reply, manifest = ManifestReply(b"", 1.0), manifest_of(terms, age=age)
+    assert Scout(asyncio.Event()).elapsed(reply, manifest) == elapsed
+    assert Scout().elapsed(reply, manifest) == 1.0
+
+
+@pytest.mark.parametrize(("named", "connections"), [(True, 1), (False, 3)])
+async def test_a_client_keeps_connections_only_to_the_named_addresses(named, connections, monkeypatch):
+    monkeypatch.setattr("p2p_labeldp.network.http.posting.IDLE_SECONDS", 60.0)
+    async with wire.listening() as (server, place):
+        admitted, admit = [], server.admit
+        server.admit = lambda connection: admitted.append(connection) or admit(connection)
+        async with wire.client(keep_alive=frozenset({(place.host, place.port if named else 1)})) as client:
+            for _ in range(3):
+                assert await client.post(wire.ADA, place, b"ab", timeout=30) == b"ba"
+    assert len(admitted) == connections
+
+
+@pytest.mark.parametrize(
+    ("old_round", "last_lines", "refused"),
+    [
+        (False, ["connection: close"], True),
+        (True, ["connection: close"], False),
+        (False, ["Connection: close"], False),  # aiohttp without a User-Agent
+        (False, ["user-agent: p2p-labeldp/2", "connection: close"], False),  # through a proxy that writes lower case
+    ],
+)
+async def test_a_peer_of_the_first_release_is_told_to_upgrade_for_a_new_round(terms, old_round, last_lines, refused):
+    fields = msgspec.structs.asdict(manifest_of(terms))
+    if old_round:
+        del fields["quorum"], fields["masking"]
+    envelope = LEARNER.sign("manifest", msgspec.msgpack.encode(fields))
+    announced, stopped = asyncio.get_running_loop().create_future(), asyncio.Event()
+    async with asyncio.TaskGroup() as tasks, HttpClient() as client:
+        learner = serve(
+            partial(asyncio.sleep, 0, terms),
+            keys=LEARNER,
+            host="127.0.0.1",
+            port=0,
+            sink=[].append,
+            announce=announced.set_result,
+            stopped=stopped,
+            proposal=Proposal(envelope=envelope, secret=lambda: ROUND_SECRET, begun=lambda: None),
+        )
+        tasks.create_task(learner)
+        place = await announced
+        reply = await fetch_manifest(client, wire.EVE, place, host=place.host, port=place.port, patience=60)
+        body = msgspec.msgpack.encode(GetManifest(place.host, place.port))
+        data, _ = wire.request(place, body, to=LEARNER, now=time.time(), drop=["connection"], extra=last_lines)
+        answer = wire.parsed(await wire.send(place, data))
+        stopped.set()
+    assert reply.manifest == envelope
+    if refused:
+        assert (answer.status, answer.body) == (403, b"this_peer_is_too_old_please_upgrade_it")
+    else:
+        assert envelope in answer.body
