@@ -13,7 +13,7 @@ from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec
 from types import CodeType, ModuleType
-from typing import Any
+from typing import Any, Protocol
 
 PACKAGE = "p2p_labeldp"
 
@@ -265,6 +265,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "of_study": "engines.interface",
     },
     "protocol.address": {
+        "Destination": "_old_names",
         "Traffic": "network.http.client",
     },
     "protocol.peer.report_phase": {
@@ -275,6 +276,12 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     },
     "protocol.peer.update_ledger": {
         "UpdatePolicy": "updates.protocol.policy",
+    },
+    "protocol.report": {
+        "OpenedReport": "protocol.report:AcceptedReport",
+    },
+    "protocol.round_outcome": {
+        "CollectedReport": "protocol.report:AcceptedReport",
     },
     "reports.html.figures": {
         "RIGHT": "reports.html.figures:CORRECT",
@@ -356,6 +363,17 @@ REPLACED = {
     "studies": "studies.notebook",
 }
 """Modules whose old path now is a package, which gives their names too."""
+
+
+class Destination(Protocol):
+    """Attributes of an ``Address``. Older programs use this type in annotations and as a base class."""
+
+    @property
+    def peer_id(self) -> bytes: ...
+    @property
+    def host(self) -> str: ...
+    @property
+    def port(self) -> int: ...
 
 
 class _OldPaths(MetaPathFinder, Loader):

@@ -121,6 +121,9 @@ def command(
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.cli.manifest import proposal_in
+    from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.experiment.deployed_learner import learn
+    from p2p_labeldp.network.learner import LearnerSetup
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret, secure
@@ -134,7 +137,7 @@ def command(
         )
     if key is None and manifest is not None:
         raise ConfigurationError("missing; --manifest needs the key that signed the manifest", field="--key")
-    coins = secure() if key is None else Secret(keys_of(key)[0])
+    secret = secure() if key is None else Secret(keys_of(key)[0])
     proposal = None if manifest is None else proposal_in(manifest)
 
     lines = JsonLines()
@@ -155,22 +158,19 @@ def command(
         page = stack.enter_context(
             dashboard_at(dashboard, title=configuration, kind="learner", say=lines.say if log_json else say_aloud)
         )
-        done = experiment.learn_from_peers(
-            chosen,
-            coins=coins,
+        setup = LearnerSetup(
+            keys=Keys(secret.identity()),
             host=host,
             port=port,
-            say=lines.say if log_json else say,
-            stopping=stopping,
             store=kept,
             proposal=proposal,
             operator=None if operator is None else parse_place(operator, field="--operator"),
-            on_fact=lines.hear if log_json else None,
-            progress=page,
+            sink=lines.hear if log_json else None,
             watcher=page,
             bind=bind_of(bind),
             tls=tls_of(tls_certificate, tls_key, tls_authority),
         )
+        done = learn(chosen, setup, say=lines.say if log_json else say, stopping=stopping, progress=page)
         if page is not None:
             page.finished(done.result)
         if directory is not None:

@@ -1,9 +1,9 @@
 """Public clustering of features: which cluster a peer belongs to.
 
-Fitted once on features alone (labels are no argument), then carried in the signed manifest as plain numbers, from
-which each peer finds the cluster of its single row. A peer and the learner must never disagree because of rounding. So
-``Clustering.assign`` adds up distances feature after feature, in elementwise arithmetic. IEEE 754 makes the result the
-same for one row and for many. Matrix products only exclude centroids that are certainly not nearest.
+The clustering is fitted once, to the features alone. The signed manifest contains it as plain numbers, from which each
+peer computes its own cluster. A peer and the learner must never disagree because of rounding. So ``Clustering.assign``
+adds up distances feature after feature, in elementwise arithmetic. IEEE 754 makes the result the same for one row and
+for many. Matrix products only exclude centroids that are certainly not nearest.
 """
 
 from __future__ import annotations
@@ -99,8 +99,8 @@ class Clustering:
     def assign(self, features: npt.ArrayLike) -> Ids:
         """Cluster ids of rows, shape (n, d) to (n,), or of one row, shape (d,) to (1,).
 
-        The nearest centre decides, the lowest-numbered of equally near ones. A row gets the same id, bit for bit the
-        same distances, alone and among others.
+        The nearest centroid decides; the lowest number breaks a tie. A row gets exactly the same result alone and among
+        other rows.
 
         Raises:
             ConfigurationError: Another number of features, or a feature that is not a finite number.
@@ -109,15 +109,15 @@ class Clustering:
         return self.cluster_of_centroid[nearest]
 
     def to_payload(self) -> dict[str, Any]:
-        """Plain lists of numbers, for a signed manifest."""
+        """Returns the clustering as lists of numbers, for a signed manifest."""
         return {name: getattr(self, name).tolist() for name in self.__slots__}
 
     @classmethod
     def from_payload(cls, payload: Mapping[str, Any]) -> Clustering:
-        """The inverse of ``to_payload``, exact.
+        """Restores exactly the clustering that ``to_payload`` described.
 
         Raises:
-            ConfigurationError: A payload that is none.
+            ConfigurationError: The payload does not describe a clustering.
         """
         try:
             return cls(**payload)
@@ -133,7 +133,7 @@ class Clustered:
 
     Args:
         clustering: The clustering.
-        clusters: What its ``assign`` gives for these rows, shape (n,).
+        clusters: Cluster of each row, shape (n,).
     """
 
     clustering: Clustering
@@ -150,14 +150,14 @@ def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: i
 
     The smallest cluster below ``minimum_size`` joins the cluster with the nearest centroid; the lowest number breaks a
     tie. The centroid of the union is the mean weighted by size. This repeats until every cluster is large enough.
-    Smallest first, because a large cluster then grows by few strangers, while the other way round two clusters that are
-    nearly large enough would needlessly be joined. Sizes are those that ``assign`` gives, not KMeans' own, so they are
-    the ones the peers will see.
+    Starting with the smallest adds few distant rows to a large cluster. The opposite order would merge clusters that
+    are nearly large enough. Sizes are those that ``assign`` gives, not KMeans' own, so they are the ones the peers will
+    see.
 
     Args:
         features: Public features of all peers, shape (n, d).
         count: Number of KMeans clusters.
-        minimum_size: Least members of a cluster.
+        minimum_size: Minimum size of a cluster.
         seed: Seed of the run; clustering is ordinal 1 of the DATA stream.
 
     Raises:
@@ -182,7 +182,7 @@ def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: i
 
 
 def standardise(rows: Floats, mean: Floats, scale: Floats) -> Floats:
-    """Rows with ``mean`` 0 and ``scale`` 1."""
+    """Subtracts ``mean`` from each row and divides by ``scale``."""
     return (rows - mean) / scale
 
 
@@ -191,7 +191,7 @@ def _rows(features: npt.ArrayLike, width: int | None) -> Floats:
     if rows.ndim != 2 or not rows.size or (width is not None and rows.shape[1] != width):
         wanted = "one or more" if width is None else str(width)
         raise ConfigurationError(f"shape {rows.shape} given; rows of {wanted} features are needed", field="features")
-    # Squares of standardised values must stay finite, so what is near the largest float is refused with infinity.
+    # Squares of standardised values must stay finite, so very large numbers are refused like infinity.
     if not (np.abs(rows) < 1e150).all():
         raise ConfigurationError("a value is missing or infinite; numbers below 1e150 are needed", field="features")
     return rows
@@ -200,8 +200,8 @@ def _rows(features: npt.ArrayLike, width: int | None) -> Floats:
 def _standard(rows: Floats) -> tuple[Floats, Floats]:
     mean, scale = rows.mean(axis=0), rows.std(axis=0)
     low, high = rows.min(axis=0), rows.max(axis=0)
-    # Rounding gives a constant feature a mean beside its value and a deviation just above 0; dividing would blow the
-    # difference up. So does a feature whose deviation underflows.
+    # Rounding gives a constant feature a slightly wrong mean and a standard deviation just above 0. Dividing by it
+    # would magnify the error. A standard deviation that underflows is no divisor either.
     constant = (low == high) | (scale <= 1e-150)
     return np.where(constant, low, mean), np.where(constant | _indicators(rows, low, high), 1.0, scale)
 
@@ -222,7 +222,7 @@ def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_
 
 
 def _centroids(rows: Floats, count: int, seed: int) -> Floats:
-    """k-means centroids of standardised rows. The time does not grow with the square of the rows."""
+    """Returns k-means centroids of standardised rows. The time does not grow with the square of the rows."""
     from threadpoolctl import threadpool_limits  # scikit-learn's own dependency
 
     # One thread: with several, scikit-learn adds the threads' sums in the order they finish, and a seed would not
@@ -256,7 +256,7 @@ def _kmeans(rows: Floats, count: int, seed: int, *, starts: int, steps: int = 30
 def _nearest(rows: Floats, centroids: Floats) -> Ids:
     """Number of the nearest centroid, the lowest of equally near ones, by the distances of ``_exact_distances``.
 
-    For many rows, matrix products estimate the distances first: of short floats, then of long ones for the rows that
+    For many rows, matrix products estimate the distances first: in float32, then in float64 for the rows that
     are left. A row is left if several centroids can be the nearest within the rounding errors of the estimates. Exact
     distances decide about the last ones. So the result is the same for one row and for many.
     """

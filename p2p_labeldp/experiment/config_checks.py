@@ -40,10 +40,10 @@ def supported(config: Config, engine: str) -> None:
             field="exchange.kind",
         )
     for name in ("epsilon", "local_epsilon", "colluders", "colluder_epsilon"):
-        # Better no run than one that a limit was set for and not kept.
+        # This engine does not enforce peer limits. Refuse the run instead of ignoring the limit.
         if engine == "population" and getattr(config.policy, name) is not None:
             raise ConfigurationError(
-                f"{getattr(config.policy, name)} given; it is peers that keep limits, and this engine has none",
+                f"{getattr(config.policy, name)} given; this engine has no peers; remove the limit or use another",
                 field=f"policy.{name}",
             )
 
@@ -52,7 +52,7 @@ def shareable(config: Config, own: UserTable | None, seed: int | None) -> None:
     """Refuses to save a user's labels unchanged in a run without a seed, whose files may be shared."""
     if own is not None and seed is None and config.mechanism.kind == "none":
         raise ConfigurationError(
-            "'none' given, which would keep the labels of own data as they are; another kind, or a seed, is needed",
+            "'none' given, which releases the labels of your table unchanged; choose another mechanism or set a seed",
             field="mechanism.kind",
         )
 
@@ -72,21 +72,21 @@ def rows(config: Config, peers: int, engine: str) -> None:
     least, count = config.clusters.minimum_size, config.clusters.count
     if peers < least:
         raise ConfigurationError(
-            f"{peers} rows are left for training, fewer than the {least} of the least cluster; take more rows, or --set"
-            " clusters.minimum_size to fewer, at more noise",
+            f"{peers} rows are left for training, fewer than the {least} that one cluster needs; add rows, or --set"
+            " clusters.minimum_size to a smaller size, which needs more noise",
             field="data.csv",
         )
     if count > max(1, peers // least):
         raise ConfigurationError(
-            f"{count} given; {peers} rows for training make at most {peers // least} clusters of {least} or more:"
-            " fewer clusters, or --set clusters.minimum_size to fewer, at more noise",
+            f"{count} given; {peers} rows for training allow at most {peers // least}, with {least} or more each; use"
+            " fewer clusters, or --set clusters.minimum_size to a smaller size, which needs more noise",
             field="clusters.count",
         )
     processes = -(-peers // config.network.peers_per_process)
     if engine == "processes" and processes > MAX_PROCESSES:
         packed = -(-peers // MAX_PROCESSES)
         raise ConfigurationError(
-            f"{peers} rows for training would be {processes} processes, more than {MAX_PROCESSES}; say --engine"
+            f"{peers} rows for training would be {processes} processes, more than {MAX_PROCESSES}; use --engine"
             f" population, or --set network.peers_per_process={packed}, or --set data.peers={MAX_PROCESSES}",
             field="engine",
         )

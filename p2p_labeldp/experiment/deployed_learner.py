@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
@@ -17,76 +18,49 @@ from p2p_labeldp.experiment.run_round import Progress, Silence
 from p2p_labeldp.experiment.running import Run, versions
 from p2p_labeldp.network import event_loop as loops
 from p2p_labeldp.network.stop_signals import Stopping
-from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.results.result import Accuracy, Result
 from p2p_labeldp.results.statement import Basis, Engine
 
 if TYPE_CHECKING:
-    from p2p_labeldp.network.learner import Proposal
-    from p2p_labeldp.network.peers import HostWatcher
-    from p2p_labeldp.network.tls import Tls
+    from p2p_labeldp.network.learner import LearnerSetup
 
 
-def learn_from_peers(
-    config: Config,
-    *,
-    coins: Secret,
-    host: str,
-    port: int,
-    say: Callable[[str], None],
-    stopping: Stopping,
-    store: Store | None = None,
-    proposal: Proposal | None = None,
-    operator: tuple[str, int] | None = None,
-    on_fact: Callable[[Event], None] | None = None,
-    progress: Progress | None = None,
-    watcher: HostWatcher | None = None,
-    bind: str | None = None,
-    tls: Tls | None = None,
+def learn(
+    config: Config, setup: LearnerSetup, *, say: Callable[[str], None], stopping: Stopping, progress: Progress | None
 ) -> Run:
     """Opens one round as the learner of a deployment, waits for its end, and trains on what was reported.
 
     Args:
-        config: Terms of the round; the clustering is fitted to the public features of its data set, whose labels only
-            measure the model.
-        coins: The learner's secret.
-        host: Where to listen.
-        port: Where to listen.
+        config: Parameters of the round. The clustering is fitted to the public features of its data set, whose labels
+            only measure the model.
+        setup: The learner. If it has a sink, events go there instead of ``say``. The caller erases the round from its
+            state file after it has saved the result.
         say: Receives lines of progress.
         stopping: Ends the round early.
-        store: State file of the learner; an unfinished round in it is resumed. The caller erases the round after it has
-            saved the result.
-        proposal: A manifest that this learner signed before; its deadlines count from then. By default a new round
-            opens now.
-        operator: Address for the operator's requests, if any.
-        on_fact: Receives each event, in place of ``say``.
         progress: Receives the progress too. The number of peers is unknown and given as 0.
-        watcher: Receives the host, for monitoring.
-        bind: Address to listen on, where it is not ``host``, by which peers know it.
-        tls: Serves and calls by TLS, if given.
 
     Raises:
-        ConfigurationError: Something is impossible; no round was opened.
+        ConfigurationError: The configuration or the state file does not allow a round; none was opened.
     """
     from p2p_labeldp.network import learner as learner_process
 
-    began, told = time.monotonic(), progress or Silence()
+    began, progress = time.monotonic(), progress or Silence()
     prepared = preparing.prepare(config, engine="processes", seed=preparing.PUBLIC_SEED)
     terms = prepared.deployed_terms
-    keys = Keys(coins.identity())
+    keys, proposal = setup.keys, setup.proposal
     opened_at: float | None = None
-    taken_up = learner_process.in_a_round(store)
-    if proposal is not None and not taken_up:
+    resumed = learner_process.in_a_round(setup.store)
+    if proposal is not None and not resumed:
         opened_at = learner_process.check_proposal(proposal, terms=terms, keys=keys).opened  # before it listens
     heard: list[Event] = []
 
     def hear(fact: Event) -> None:
         heard.append(fact)
-        told.happened(fact)
-        if on_fact is not None:
-            on_fact(fact)
+        progress.happened(fact)
+        if setup.sink is not None:
+            setup.sink(fact)
         elif isinstance(fact, Accepted):
             say(f"{fact.at:6.1f} s  accepted a report for cluster {fact.cluster}")
         elif isinstance(fact, SumEnded) and fact.failure is not None:
@@ -94,33 +68,16 @@ def learn_from_peers(
 
     def announce(address: Address) -> None:
         left = terms.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
-        what = "it goes on with the round that it was in" if taken_up else f"peers can join for {left:.0f} s"
+        what = "it goes on with the round that it was in" if resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}")
         say(f"classes: {','.join(terms.classes)}")
         if terms.quorum and terms.enrolment_key is None:
             say(f"joining can end with {terms.quorum} peers, and anyone can be one of them; enrolments prevent that")
 
-    told.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=prepared.pace)
-    collected = loops.run(
-        learner_process.serve_until_told(
-            terms,
-            stopping=stopping,
-            keys=keys,
-            host=host,
-            port=port,
-            sink=hear,
-            announce=announce,
-            store=store,
-            proposal=proposal,
-            operator=operator,
-            watcher=watcher,
-            bind=bind,
-            tls=tls,
-            retold=heard.append,
-        ),
-        parties=1,
-    )
-    told.learning()
+    progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=prepared.pace)
+    listening = replace(setup, sink=hear, announce=announce, retold=heard.append)
+    collected = loops.run(learner_process.run_until_signal(terms, listening, stopping))
+    progress.learning()
     noisy = playing.noisy_of(prepared, collected)
     members = sum(roster.size for roster in collected.rosters)
     counts = {Outcome.REPORTED.value: len(noisy.labels), Outcome.UNREACHABLE.value: members - len(noisy.labels)}
@@ -155,3 +112,30 @@ def learn_from_peers(
     )
     # A restarted learner can publish the events of its rosters twice.
     return Run(result=result, facts=list(dict.fromkeys(heard)), noisy=noisy, config=config, basis=basis)
+
+
+def learn_from_peers(
+    config: Config,
+    *,
+    coins: Secret,
+    say: Callable[[str], None],
+    stopping: Stopping,
+    on_fact: Callable[[Event], None] | None = None,
+    progress: Progress | None = None,
+    **setup: Any,
+) -> Run:
+    """Runs one round as the learner of a deployment, like ``learn``, with the fields of its setup as keywords.
+
+    Args:
+        config: Parameters of the round.
+        coins: The learner's secret.
+        say: Receives lines of progress.
+        stopping: Ends the round early.
+        on_fact: Receives each event, in place of ``say``.
+        progress: Receives the progress too.
+        setup: ``host``, ``port`` and further fields of ``LearnerSetup``.
+    """
+    from p2p_labeldp.network.learner import LearnerSetup
+
+    learner = LearnerSetup(keys=Keys(coins.identity()), sink=on_fact, **setup)
+    return learn(config, learner, say=say, stopping=stopping, progress=progress)

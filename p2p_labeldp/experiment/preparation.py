@@ -78,7 +78,7 @@ class Prepared:
 
     @property
     def deployed_terms(self) -> RoundParameters:
-        """The terms of the same round between peers of different owners, whose number is unknown."""
+        """Parameters of the same round between peers of different owners, whose number is unknown."""
         quorum, masking = self.config.exchange.quorum or 0, self.study.terms.masking
         if masking is not None:  # the rows of the public data say nothing about the number of peers
             assert isinstance(self.mechanism, MaskedCounts)
@@ -103,13 +103,13 @@ def prepare(
         engine: One of ``ENGINES``.
         seed: Seed of the run, 0 to 2^64 - 1; None takes random values from the operating system.
         table: A user's table, in place of the configured data.
-        data_directory: Directory of the image sets; ``datasets.files`` has the default. It is not in the configuration,
+        data_directory: Directory of the image sets; ``local_files`` has the default. It is not in the configuration,
             because it must not change its hash.
         public_seed: Seed of public random choices, if there is no ``seed``.
         clustered: The clusters of the same rows with the same configuration and seed, if they are known already.
 
     Raises:
-        ConfigurationError: Something in it is impossible.
+        ConfigurationError: A value of the configuration is not allowed, or does not fit the data.
     """
     began = time.monotonic()
     possible.check_engine(engine)
@@ -140,8 +140,8 @@ def prepare(
     sizes = np.bincount(clusters, minlength=fitted.count).astype(np.int64)
     if engine != "population" and sizes.max() > MAX_CLUSTER_SIZE:
         raise ConfigurationError(
-            f"{config.clusters.count} gives a cluster of {sizes.max()} peers; real peers keep at most"
-            f" {MAX_CLUSTER_SIZE}: more clusters, or the population engine",
+            f"{config.clusters.count} gives a cluster of {sizes.max()} peers; real peers allow at most"
+            f" {MAX_CLUSTER_SIZE}; use more clusters, or the population engine",
             field="clusters.count",
         )
     masking, pairs = _masking(mechanism, sizes, engine) if isinstance(mechanism, MaskedCounts) else (None, 0)
@@ -223,7 +223,7 @@ def _read(data: Data, version: tuple[int, int]) -> UserTable:
 
 
 def own_table(config: Config) -> UserTable | None:
-    """The table that a configuration names, read once; None if it names a data set."""
+    """Returns the table that a configuration names, which is read only once; None if it names a data set."""
     data = config.data
     if data.csv is None:
         return None
@@ -252,7 +252,7 @@ def split_of(config: Config, *, seed: int, table: UserTable | None = None, data_
 
 
 def fit_clusters(config: Config, split: Split, *, seed: int) -> clustering.Clustering:
-    """The public clustering of the peers' features."""
+    """Fits the public clustering to the peers' features."""
     return clustering.fit(
         split.train_features, count=config.clusters.count, minimum_size=config.clusters.minimum_size, seed=seed
     )

@@ -81,7 +81,7 @@ def play(prepared: Prepared, progress: Progress) -> RoundResult:
 
 
 def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
-    """The round by peers that talk to each other."""
+    """Runs the round with peers that exchange messages."""
     played = virtual.play(prepared.study) if prepared.engine == "virtual" else _processes(prepared, progress)
     return RoundResult(
         facts=played.facts,
@@ -98,7 +98,7 @@ def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
 
 
 def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
-    """The round by processes. Its guarantees are computed while it runs, when the first peer has accepted its roster.
+    """Runs the round with processes, and computes its guarantees as soon as a peer has accepted its roster.
 
     They depend only on the sizes of the clusters. The result is in caches, so the final account finds it there if all
     peers joined, and otherwise computes the guarantees of the actual rosters.
@@ -119,9 +119,9 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
 def _account_for_plans(prepared: Prepared) -> None:
     config, terms = prepared.config, prepared.study.terms
     rosters = [
-        CollectedRoster(cluster, size, plan.flip_probability, plan.delta, plan.holding_minimum)
+        CollectedRoster.of(cluster, plan_for(size, terms))
         for cluster, size in enumerate(prepared.sizes.tolist())
-        if size >= max(2, terms.minimum_size) and (plan := plan_for(size, terms))
+        if size >= max(2, terms.minimum_size)
     ]
     promise.of_views(rosters, promise.of_clusters(rosters, config, len(terms.classes)), config, len(terms.classes))
 
@@ -163,7 +163,7 @@ def _launcher() -> Any:
 
 
 def _population(prepared: Prepared) -> RoundResult:
-    """The round as arrays. A cluster below the minimum abstains, as its peers would on a network."""
+    """Runs the round as arrays. A cluster below the minimum abstains, as its peers would on a network."""
     if prepared.mechanism is not None:
         return _central(prepared, prepared.mechanism)
     terms, study, exchange = prepared.study.terms, prepared.study, prepared.config.exchange.kind
@@ -176,7 +176,7 @@ def _population(prepared: Prepared) -> RoundResult:
             plan = promise.plan_for_permutation(size, terms.target_epsilon, terms.flip_probability, len(terms.classes))
         else:
             plan = plan_for(size, terms)
-        rosters.append(CollectedRoster(cluster, size, plan.flip_probability, plan.delta, plan.holding_minimum))
+        rosters.append(CollectedRoster.of(cluster, plan))
     flips = [roster.flip_probability for roster in rosters]
     played = population.play(
         study.labels,
@@ -249,7 +249,7 @@ class _PopulationFacts:
 
     def __iter__(self) -> Iterator[Event]:
         for fact in self.played.facts():
-            # A mate is of the same cluster, so both ends of an answer take part or neither does.
+            # The selected member is in the same cluster, so both ends of an answer take part or neither does.
             assert isinstance(fact.peer, int)
             if self.taking_part[fact.peer]:
                 yield fact
@@ -262,6 +262,7 @@ Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
 
 
 def released(prepared: Prepared, release: Release) -> Noisy:
+    """Returns the reports that a function gives for each cluster, in place of a round."""
     labels = prepared.study.labels
     reported = np.empty(len(labels), dtype=np.int64)
     for cluster in range(len(prepared.sizes)):

@@ -91,22 +91,22 @@ def run(
         clustered: As in ``prepare``.
 
     Raises:
-        ConfigurationError: Something is impossible; nothing was started.
+        ConfigurationError: The configuration is invalid; nothing was started.
         TransportError: The processes could not be started.
     """
-    told = Silence() if progress is None else progress
+    progress = Silence() if progress is None else progress
     began = time.monotonic()
     if config.policy.enrolment_key is not None:
         raise ConfigurationError(
-            "given; the peers of a study have no enrolments, those of the learner command bring theirs",
+            "given; the peers of a local run have no enrolments; remove the key, or use the learner command",
             field="policy.enrolment_key",
         )
     prepared = preparing.prepare(
         config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered
     )
-    told.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
-    played = playing.play(prepared, told)
-    told.learning()
+    progress.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
+    played = playing.play(prepared, progress)
+    progress.learning()
     trained = time.monotonic()
     model = learning.fit(prepared, played.noisy)
     accuracy = learning.accuracy_of(prepared, model)
@@ -161,7 +161,7 @@ def accuracy(
         table: A user's table, in place of the configuration's data.
 
     Raises:
-        ConfigurationError: Something is impossible.
+        ConfigurationError: The configuration is invalid.
     """
     prepared = preparing.prepare(config, engine="population", seed=seed, table=table)
     noisy = playing.play(prepared, Silence()).noisy if release is None else playing.released(prepared, release)
@@ -178,8 +178,8 @@ def versions() -> dict[str, str]:
 class _Shareable:
     """Events without those that tell which member each peer asked.
 
-    These would join a report to the owner of its label. The saved run would then guarantee the local epsilon only. The
-    learner's own exchanges stay.
+    Such events would link a report to the owner of its label. The saved run would then guarantee the local epsilon
+    only. The learner's own exchanges stay.
     """
 
     facts: Iterable[Event]

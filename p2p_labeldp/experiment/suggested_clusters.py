@@ -9,9 +9,9 @@ This rule did well on the bundled data sets. On digits-10 at epsilon 1, the accu
 clusters is .11, .41, .55, .62, .67, .64 and .59. Choosing the best number for a user's table would use its labels.
 
 Masked counts have the same noise in every count, whatever the size of the cluster. Smaller clusters mix fewer classes.
-So clusters have ten times as many members as the noise has scale, and at least 20, if that makes more clusters than
-above (digits-10, mean of four seeds: at epsilon 2, 71 clusters give .92 and 25 give .90; at epsilon .1, where the noise
-asks for 7, they give .55 and 25 give .67).
+So the size of a cluster is ten times the scale of the noise, and at least 20. This rule is used only if it gives more
+clusters than the first. On digits-10 (mean of four seeds) at epsilon 2, its 71 clusters give .92 and the first rule's
+25 give .90. At epsilon .1, its 7 clusters would give .55, and 25 give .67.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Suggestion:
     Args:
         count: Clusters to ask KMeans for.
         sizes: Members of each after merging, ascending.
-        flips: The largest and the smallest flip probability of a cluster; it does not only fall with the size.
+        flips: The largest and the smallest flip probability of a cluster. A larger cluster can need a larger one.
         largest_flip: (K - 1)/K, at which a flipped label is pure noise.
         fitted: The clustering and the cluster of each row, for a run of the same rows.
     """
@@ -57,14 +57,14 @@ class Suggestion:
 
     @property
     def much_noise(self) -> bool:
-        """Whether some cluster's reports hardly say anything."""
+        """Whether the flipped labels of some cluster are almost pure noise."""
         return self.flips[0] > MUCH * self.largest_flip
 
 
 def count_for(
     rows: int, minimum_size: int, num_classes: int = 2, *, kind: str = "resampling", target_epsilon: float = 1.0
 ) -> int:
-    """The number of clusters for so many training rows.
+    """Returns the suggested number of clusters.
 
     Args:
         rows: Training rows.
@@ -108,7 +108,7 @@ def suggest(
     if len(features) < minimum_size:
         raise ConfigurationError(
             f"{len(features)} rows are left for training, fewer than the {minimum_size} of the least cluster; take"
-            " more rows, or --set clusters.minimum_size to fewer, at more noise",
+            " more rows, or --set clusters.minimum_size to a smaller size, which needs more noise",
             field="data.csv",
         )
     count = count_for(len(features), minimum_size, num_classes, kind=kind, target_epsilon=target_epsilon)

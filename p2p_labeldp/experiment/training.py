@@ -43,7 +43,7 @@ def measured(prepared: Prepared, model: Any) -> float:
 
 def accuracy_of(prepared: Prepared, model: Any) -> Accuracy:
     private = None if model is None else measured(prepared, model)
-    if prepared.study.seed is None:  # the result may be passed on; peers' true labels are no part of it
+    if prepared.study.seed is None:  # the result can be shared, so it must not use peers' true labels
         non_private = majority = None
     else:
         non_private, majority = yardsticks(prepared)
@@ -80,7 +80,7 @@ def _labels_kept_in_place(prepared: Prepared) -> list[str]:
 
     Members of a cluster report each other's labels. If clusters mix the classes, a model learns little from that, even
     without flips. UniformRR leaves each label with its own row, and flips more of them. The labels of the held-out rows
-    are not protected, so trying it on them costs no privacy. They are fewer than the rows of a run, which does better.
+    are not protected, so trying it on them costs no privacy. A real run has more rows, so its model is usually better.
     """
     split, epsilon = prepared.split, prepared.config.mechanism.target_epsilon
     order = np.random.default_rng(prepared.public_seed).permutation(len(split.test_labels))[:TRIED_ROWS]

@@ -138,7 +138,7 @@ class Host:
 
     @property
     def unready(self) -> str | None:
-        """Why the host does not take part in a round now; None if it does."""
+        """Reason why the host takes no part in a round now, or None."""
         if self._broken is not None:
             return self.broken
         if self._machine is None:
@@ -211,7 +211,7 @@ class Host:
             finally:  # if one timer's handler fails, the next timer must still fire: the last one ends the round
                 self._settle()
 
-    # -- drain, re-arm ---------------------------------------------------------------------------------------------
+    # -- effects, timer--------------------------------------------------------------------------------------------
 
     def _settle(self) -> None:
         machine = self._machine

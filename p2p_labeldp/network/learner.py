@@ -1,6 +1,6 @@
 """Runs a learner on the network: opens a round, or resumes it after a restart, and returns the collected reports.
 
-The ``learner`` command and the learner process of a local run (``engines.processes.learner``) both use ``serve``.
+The ``learner`` command and the learner process of a local run both use ``run_learner``.
 """
 
 from __future__ import annotations
@@ -10,7 +10,8 @@ import os
 import random
 import time
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Any
 
 import msgspec
 
@@ -21,6 +22,7 @@ from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.events import Event, Traffic
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http import HttpClient, Rate
+from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.peers import HostWatcher
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
@@ -55,100 +57,134 @@ class Proposal:
     begun: Callable[[], None]
 
 
-def _keep_nothing(_fact: Event) -> None:
-    """Store for a learner without a state file."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LearnerSetup:
+    """Everything a learner needs to run a round: keys, addresses, stored state and listeners.
+
+    Args:
+        keys: The learner's keys. Each round also has its own new key, which is erased after the round.
+        host: Host at which peers reach the learner.
+        port: Port to listen on; 0 for any free port.
+        bind: Address to listen on. By default this is ``host``.
+        tls: TLS settings. Without them, connections are plain.
+        store: State file of the learner. Without it, a restarted learner cannot resume its round.
+        proposal: Manifest that was signed before. Default: the learner signs a new one and opens the round now.
+        linger: Seconds to wait after the last report, so that peers can ask for lost receipts. Default: until the end
+            of the round.
+        operator: Host and port of the operator's pages. By default there are none.
+        watcher: Gets the host, for monitoring.
+        announce: Called with the learner's address when it listens.
+        sink: Gets all public events.
+        retold: Gets the public events before the last restart, if the learner resumes a round.
+    """
+
+    keys: Keys
+    host: str
+    port: int
+    bind: str | None = None
+    tls: Tls | None = None
+    store: Store | None = None
+    proposal: Proposal | None = None
+    linger: float | None = None
+    operator: tuple[str, int] | None = None
+    watcher: HostWatcher | None = None
+    announce: Callable[[Address], None] | None = None
+    sink: Sink | None = None
+    retold: Sink | None = None
 
 
-async def serve(
-    terms: Callable[[], Awaitable[RoundParameters]],
-    *,
-    keys: Keys,
-    host: str,
-    port: int,
-    sink: Sink,
-    announce: Callable[[Address], None],
-    stopped: asyncio.Event,
-    linger: float | None = None,
-    store: Store | None = None,
-    proposal: Proposal | None = None,
-    watcher: HostWatcher | None = None,
-    bind: str | None = None,
-    tls: Tls | None = None,
-    retold: Sink = _keep_nothing,
+async def run_learner(
+    terms: Callable[[], Awaitable[RoundParameters]], setup: LearnerSetup, stopped: asyncio.Event
 ) -> Collected:
     """Runs a round until its end or until ``stopped``. If the store has an unfinished round, the learner resumes it.
 
     Args:
         terms: Returns the parameters of the round. It is awaited when the learner listens. Until it returns, peers have
             to ask again.
-        keys: The learner's keys. Each round also has its own new key, which is erased after the round.
-        host: Host at which peers reach the learner.
-        port: Port to listen on; 0 for any free port.
-        sink: Gets all public events.
-        announce: Called with the learner's address when it listens.
+        setup: The learner.
         stopped: Ends the round early when it is set.
-        linger: Seconds to wait after the last report, so that peers can ask for lost receipts. Default: until the end
-            of the round.
-        store: State file of the learner. Without it, a restarted learner cannot resume its round.
-        proposal: Manifest that was signed before. Default: the learner signs a new one and opens the round now.
-        watcher: Gets the host, for monitoring.
-        bind: Address to listen on. By default this is ``host``.
-        tls: TLS settings. Without them, connections are plain.
-        retold: Gets the public events before the last restart, if the learner resumes a round.
 
     Raises:
         ConfigurationError: The unfinished round or the proposal has other parameters, or the proposal is too old.
         OSError: The state file can't be written.
     """
-    log = [] if store is None else store.facts()
-    async with HttpClient(tls=None if tls is None else tls.client) as client:
-        server = Host(
+    keys, tls = setup.keys, setup.tls
+    log = [] if setup.store is None else setup.store.facts()
+    async with (
+        operating(setup.operator, setup.sink or (lambda _event: None)) as (monitor, sink),
+        HttpClient(tls=None if tls is None else tls.client) as client,
+    ):
+        host = Host(
             key=keys.signing_key,
             client=client,
             sink=sink,
-            store=store or _keep_nothing,
+            store=setup.store,
             max_connections=MAX_CONNECTIONS,
             total_rate=TOTAL_RATE,
         )
         try:
-            bound = await server.listen(bind or host, port, tls=tls)
-            if watcher is not None:
-                watcher.watch(server)
-            announce(Address(keys.peer_id, host, bound))
-            collector, elapsed = _collector(
-                await terms(), keys=keys, log=log, store=store or _keep_nothing, proposal=proposal
-            )
-            server.server.refuses_first_release = not manifests.is_of_first_release(collector.envelope, keys=keys)
-            server.start(collector, elapsed=elapsed)
-            for fact in collector.retell(log):
-                retold(fact)
-            waits = [asyncio.ensure_future(server.finished()), asyncio.ensure_future(stopped.wait())]
-            while not any(wait.done() for wait in waits):
-                await asyncio.wait(waits, timeout=CHECK_SECONDS, return_when=asyncio.FIRST_COMPLETED)
-                if collector.complete:
-                    await asyncio.wait(waits, timeout=linger, return_when=asyncio.FIRST_COMPLETED)
-                    break
-            for wait in waits:
-                wait.cancel()
-            if server.broken:  # a result would end the round and erase its state; the same command has to continue it
-                await server.finished()
-            server.stop()
+            port = await host.listen(setup.bind or setup.host, setup.port, tls=tls)
+            for watcher in monitor, setup.watcher:
+                if watcher is not None:
+                    watcher.watch(host)
+            if setup.announce is not None:
+                setup.announce(Address(keys.peer_id, setup.host, port))
+            collector, elapsed = _collector(await terms(), setup, log)
+            host.server.refuses_first_release = not manifests.is_of_first_release(collector.envelope, keys=keys)
+            host.start(collector, elapsed=elapsed)
+            if setup.retold is not None:
+                for event in collector.retell(log):
+                    setup.retold(event)
+            await _end_of_round(host, collector, stopped, setup.linger)
+            host.stop()
         finally:
-            await server.close()
-        messages = client.traffic.messages_sent + server.server.traffic.messages_sent
-        sent = client.traffic.bytes_sent + server.server.traffic.bytes_sent
+            await host.close()
+        messages = client.traffic.messages_sent + host.server.traffic.messages_sent
+        sent = client.traffic.bytes_sent + host.server.traffic.bytes_sent
         sink(Traffic(peer="learner", messages=messages, bytes=sent))
         return msgspec.structs.replace(collected(collector), evidence=evidence_of(collector))
 
 
-def _collector(
-    terms: RoundParameters, *, keys: Keys, log: list[Event], store: Sink, proposal: Proposal | None
-) -> tuple[Collector, float]:
+async def run_until_signal(terms: RoundParameters, setup: LearnerSetup, stopping: Stopping) -> Collected:
+    """Runs the round of a command. After SIGTERM or SIGINT it returns the reports so far."""
+
+    async def at_once() -> RoundParameters:
+        return terms
+
+    return await run_learner(at_once, replace(setup, linger=LINGER_SECONDS), stopping.event())
+
+
+async def serve(terms: Callable[[], Awaitable[RoundParameters]], *, stopped: asyncio.Event, **setup: Any) -> Collected:
+    """Calls ``run_learner`` with the fields of ``LearnerSetup`` as keywords."""
+    return await run_learner(terms, LearnerSetup(**setup), stopped)
+
+
+async def serve_until_told(terms: RoundParameters, *, stopping: Stopping, **setup: Any) -> Collected:
+    """Calls ``run_until_signal`` with the fields of ``LearnerSetup`` as keywords."""
+    return await run_until_signal(terms, LearnerSetup(**setup), stopping)
+
+
+async def _end_of_round(host: Host, collector: Collector, stopped: asyncio.Event, linger: float | None) -> None:
+    """Returns when the round is over or stopped, or ``linger`` seconds after the last report."""
+    waits = [asyncio.ensure_future(host.finished()), asyncio.ensure_future(stopped.wait())]
+    while not any(wait.done() for wait in waits):
+        await asyncio.wait(waits, timeout=CHECK_SECONDS, return_when=asyncio.FIRST_COMPLETED)
+        if collector.complete:
+            await asyncio.wait(waits, timeout=linger, return_when=asyncio.FIRST_COMPLETED)
+            break
+    for wait in waits:
+        wait.cancel()
+    if host.broken:  # a result would end the round and erase its state; the same command has to continue it
+        await host.finished()
+
+
+def _collector(terms: RoundParameters, setup: LearnerSetup, log: list[Event]) -> tuple[Collector, float]:
     """Returns the state machine of a new, proposed or unfinished round, and the seconds since the round opened.
 
     After a restart only the wall clock shows how old the round is. If that clock was set back, the time of the latest
     stored event counts.
     """
+    keys, proposal = setup.keys, setup.proposal
     secret, envelope = _opened(log)
     if envelope is None:
         if proposal is not None:
@@ -160,7 +196,8 @@ def _collector(
             envelope = manifests.sign(manifest, keys)
         # Store the secret before any peer gets the manifest. Otherwise its reports could become unreadable after a
         # crash.
-        store(OpenedWith(peer="learner", manifest=envelope, round_secret=secret))
+        if setup.store is not None:
+            setup.store(OpenedWith(peer="learner", manifest=envelope, round_secret=secret))
         if proposal is not None:
             proposal.begun()
     elif proposal is not None and envelope != proposal.envelope:
@@ -234,58 +271,3 @@ def _check_same(terms: RoundParameters, manifest: Manifest) -> None:
             "the state file holds a round with other parameters; use that round's configuration or another state file",
             field="--state",
         )
-
-
-async def serve_until_told(
-    terms: RoundParameters,
-    *,
-    stopping: Stopping,
-    keys: Keys,
-    host: str,
-    port: int,
-    sink: Sink,
-    announce: Callable[[Address], None],
-    store: Store | None = None,
-    proposal: Proposal | None = None,
-    operator: tuple[str, int] | None = None,
-    watcher: HostWatcher | None = None,
-    bind: str | None = None,
-    tls: Tls | None = None,
-    retold: Sink = _keep_nothing,
-) -> Collected:
-    """Runs ``serve`` for a command, with monitoring. After SIGTERM or SIGINT it returns the reports so far."""
-
-    async def at_once() -> RoundParameters:
-        return terms
-
-    from p2p_labeldp.network.monitoring import operating
-
-    async with operating(operator, sink) as (asked, heard):
-        return await serve(
-            at_once,
-            keys=keys,
-            host=host,
-            port=port,
-            sink=heard,
-            announce=announce,
-            stopped=stopping.event(),
-            linger=LINGER_SECONDS,
-            store=store,
-            proposal=proposal,
-            watcher=_Watchers(asked, watcher),
-            bind=bind,
-            tls=tls,
-            retold=retold,
-        )
-
-
-class _Watchers:
-    """Passes each host to several watchers, some of which can be None."""
-
-    def __init__(self, *watchers: HostWatcher | None) -> None:
-        self._watchers = watchers
-
-    def watch(self, host: Host) -> None:
-        for watcher in self._watchers:
-            if watcher is not None:
-                watcher.watch(host)

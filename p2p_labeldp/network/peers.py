@@ -134,7 +134,7 @@ async def _run_peer(
         sink(Listening(peer=party.name))
         end = await _take_part(party, host, client, stopped, scout, sink)
         if end is not None and not _abandoned(party, store, sink):  # its unfinished round can be over by now
-            _keep_and_tell(party.gives_up(*end), store, sink)
+            _store_and_publish(party.gives_up(*end), store, sink)
     except ConfigurationError:
         raise  # an error of the user, found before any round
     except (PrivacyError, OSError) as exc:  # a label whose release can't be recorded is not released
@@ -174,10 +174,10 @@ async def _take_part(
             return Outcome.REFUSED, Reason.POLICY
         peer = party.peer(opened)
         host.start(peer, elapsed=scout.elapsed(reply, opened.manifest))
-        if await _unless(stopped, _told(host.finished())) is None and peer.waits_for_its_receipt:
+        if await _unless(stopped, _then_true(host.finished())) is None and peer.waits_for_its_receipt:
             with suppress(TimeoutError):
                 await asyncio.wait_for(host.finished(), FINISH_SECONDS)
-        await _unless(stopped, _told(host.released(lambda: peer.needed_until)))
+        await _unless(stopped, _then_true(host.released(lambda: peer.needed_until)))
         host.stop()
     except (ConfigurationError, PrivacyError):
         raise
@@ -192,11 +192,11 @@ def _abandoned(party: PeerSetup, store: Sink | None, sink: Sink) -> bool:
     """Ends the round in which the peer crashed, if that round is over. Returns whether it did."""
     left = party.left_behind(time.time())
     if left:
-        _keep_and_tell([*left, Ended(peer=party.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)], store, sink)
+        _store_and_publish([*left, Ended(peer=party.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)], store, sink)
     return bool(left)
 
 
-def _keep_and_tell(ends: Iterable[Event], store: Sink | None, sink: Sink) -> None:
+def _store_and_publish(ends: Iterable[Event], store: Sink | None, sink: Sink) -> None:
     """Stores and publishes final events. They must be on disk first, or a restart could publish another outcome."""
     for fact in ends:
         if store is not None:
@@ -205,7 +205,7 @@ def _keep_and_tell(ends: Iterable[Event], store: Sink | None, sink: Sink) -> Non
             sink(public)
 
 
-async def _told(done: Coroutine[None, None, None]) -> bool:
+async def _then_true(done: Coroutine[None, None, None]) -> bool:
     await done
     return True
 

@@ -6,7 +6,7 @@ import ipaddress
 import re
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Protocol, TypeAlias
+from typing import TypeAlias
 
 import msgspec
 
@@ -48,25 +48,6 @@ class Address(msgspec.Struct, frozen=True, array_like=True):
         return self
 
 
-class Destination(Protocol):
-    """Where ``HttpClient.post`` sends a request: an ``Address``, or an object with the same attributes."""
-
-    @property
-    def peer_id(self) -> bytes:
-        """Id that the receiver has to prove."""
-        ...
-
-    @property
-    def host(self) -> str:
-        """Name or IP address."""
-        ...
-
-    @property
-    def port(self) -> int:
-        """1 to 65535."""
-        ...
-
-
 @lru_cache(maxsize=KEPT_AUTHORITIES, typed=True)  # ``typed`` because True equals 1, but is not a port
 def authority(host: str, port: int) -> str:
     """Returns ``host:port`` as in a URL and in the ``Host`` field, without port 80 (RFC 9421, section 2.2.3).
@@ -95,7 +76,7 @@ def _ip(host: str) -> str:
     return f"[{host}]" if address.version == 6 else host
 
 
-def format_address(place: Destination) -> str:
+def format_address(place: Address) -> str:
     """Returns ``id@host:port``, which ``parse_address`` reads."""
     host = f"[{place.host}]" if ":" in place.host else place.host
     return f"{place.peer_id.hex()}@{host}:{place.port}"

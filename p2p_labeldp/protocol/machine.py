@@ -69,7 +69,7 @@ class StateMachine(ABC):
 
     @property
     def lacks(self) -> str | None:
-        """What is still missing before the state machine can serve other peers; None if nothing is."""
+        """Reason why the state machine cannot serve other peers yet, or None."""
         return None
 
     # -- called by the host ----------------------------------------------------------------------------------------

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Annotated
 
 import msgspec
@@ -13,6 +13,7 @@ from msgspec import Meta
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
+from p2p_labeldp.events import Name
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Hash, Report
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.wire import decode_payload
@@ -51,12 +52,25 @@ _content_decoder = msgspec.msgpack.Decoder(ReportContent)
 _receipt_decoder = msgspec.msgpack.Decoder(ReceiptContent)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class OpenedReport:
-    """Opened report: the features of the reporting peer, and the flipped label of an unknown member."""
+@dataclass(frozen=True, slots=True)
+class AcceptedReport:
+    """One example for the training. ``open_report`` gives features and label, and the learner adds the other fields.
 
-    features: tuple[float, ...]
-    label: int
+    Args:
+        peer: Name of the reporting peer in events.
+        ordinal: Its index in a local run; 0 in a deployment.
+        cluster: Its cluster.
+        features: Its features.
+        label: Flipped label of an unknown member.
+        reporter: Its id. Comparisons ignore it, because each engine has its own kind of keys.
+    """
+
+    peer: Name = ""
+    ordinal: int = 0
+    cluster: int = 0
+    features: tuple[float, ...] = ()
+    label: int = 0
+    reporter: bytes = field(default=b"", compare=False)
 
 
 def report_info(round_id: bytes, roster: bytes, reporter: bytes) -> bytes:
@@ -75,7 +89,7 @@ def make(features: tuple[float, ...], box: bytes, *, roster: OpenedRoster, keys:
     return Report(round_id, digest, sealed)
 
 
-def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: int, num_classes: int) -> OpenedReport:
+def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: int, num_classes: int) -> AcceptedReport:
     """Opens a report with the learner's key of the round.
 
     Raises:
@@ -88,7 +102,7 @@ def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: in
     label = keys.open(content.box, info=answer_info(report.round_id, report.roster, reporter))
     if len(label) != 1 or label[0] >= num_classes:
         raise MalformedMessage("the sealed label is not in the label space")
-    return OpenedReport(features=content.features, label=label[0])
+    return AcceptedReport(features=content.features, label=label[0])
 
 
 def check_features(features: tuple[float, ...], dimension: int) -> None:

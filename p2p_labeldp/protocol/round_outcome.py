@@ -4,29 +4,26 @@ from __future__ import annotations
 
 import msgspec
 
+from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.events import Counted, Name
 from p2p_labeldp.protocol.learner.collector import Collector
+from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.summing.collector import SumCollector
 
 
-class CollectedReport(msgspec.Struct, frozen=True, array_like=True):
-    """An accepted report: the reporting peer, its cluster and features, and the flipped label of a random member."""
-
-    peer: int | str
-    ordinal: int
-    cluster: int
-    features: tuple[float, ...]
-    label: int
-
-
 class CollectedRoster(msgspec.Struct, frozen=True, array_like=True):
-    """A roster as the learner signed it."""
+    """The parameters that the learner signed for one cluster, without the members."""
 
     cluster: int
     size: int
     flip_probability: float
     delta: float
     holding_minimum: int
+
+    @classmethod
+    def of(cls, cluster: int, plan: RosterPlan) -> CollectedRoster:
+        """Returns the parameters of a cluster with this plan."""
+        return cls(cluster, plan.size, plan.flip_probability, plan.delta, plan.holding_minimum)
 
 
 class Evidence(msgspec.Struct, frozen=True, kw_only=True):
@@ -43,7 +40,7 @@ class Collected(msgspec.Struct, frozen=True, kw_only=True):
     """The learner's data after a round. Reports are ordered by peer, so that training does not depend on timing."""
 
     rosters: tuple[CollectedRoster, ...]
-    reports: tuple[CollectedReport, ...]
+    reports: tuple[AcceptedReport, ...]
     complete: bool = True
     """Whether the round ran to its end. False if the learner was stopped earlier."""
     evidence: Evidence | None = None
@@ -55,33 +52,21 @@ class Collected(msgspec.Struct, frozen=True, kw_only=True):
     """Noisy counts of a round of masked counts, ordered by cluster."""
 
 
+def _in_order(collector: Collector) -> tuple[AcceptedReport, ...]:
+    return tuple(sorted(collector.reports.values(), key=lambda report: (report.ordinal, report.reporter)))
+
+
 def evidence_of(collector: Collector) -> Evidence:
     """Returns everything that a collector with real keys has signed."""
-    reports = sorted(collector.reports.items(), key=lambda item: (item[1].ordinal, item[0]))
     return Evidence(
         manifest=collector.envelope,
         rosters=tuple((cluster, roster.envelope) for cluster, roster in sorted(collector.rosters.items())),
-        receipts=tuple((collector.name_of(reporter), collector.receipt_of(reporter)) for reporter, _ in reports),
+        receipts=tuple((report.peer, collector.receipt_of(report.reporter)) for report in _in_order(collector)),
     )
 
 
 def collected(collector: Collector) -> Collected:
     """Returns the rosters and reports of a collector."""
-    reports = [
-        CollectedReport(
-            collector.name_of(report.reporter),
-            report.ordinal,
-            report.cluster,
-            report.features,
-            report.label,
-        )
-        for _, report in sorted(collector.reports.items(), key=lambda item: (item[1].ordinal, item[0]))
-    ]
-    rosters = [
-        CollectedRoster(
-            cluster, len(roster.members), roster.plan.flip_probability, roster.plan.delta, roster.plan.holding_minimum
-        )
-        for cluster, roster in sorted(collector.rosters.items())
-    ]
+    rosters = [CollectedRoster.of(cluster, roster.plan) for cluster, roster in sorted(collector.rosters.items())]
     counted = tuple(one for _, one in sorted(collector.counted.items())) if isinstance(collector, SumCollector) else ()
-    return Collected(rosters=tuple(rosters), reports=tuple(reports), complete=collector.whole, counted=counted)
+    return Collected(rosters=tuple(rosters), reports=_in_order(collector), complete=collector.whole, counted=counted)

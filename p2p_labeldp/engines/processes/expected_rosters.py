@@ -21,7 +21,7 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
     """Plans for the clusters of a run.
 
     Args:
-        target_epsilon: For which the flip probabilities are planned.
+        target_epsilon: Epsilon for which the flip probabilities are planned.
         plans: One for each cluster size.
     """
 
@@ -34,7 +34,7 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
             planning.remember(plan, self.target_epsilon)
 
     def check(self) -> None:
-        """Computes the guarantee of each plan. Its processes inherit the results."""
+        """Computes the guarantee of each plan. Forked processes inherit the results."""
         for plan in self.plans:
             roster.fits(plan.size, plan.holding_minimum, plan.flip_probability, self.target_epsilon, plan.num_classes)
 

@@ -22,7 +22,7 @@ from p2p_labeldp.engines.processes import parent_death as lifeline
 from p2p_labeldp.engines.processes.event_pipe import EventPipe
 from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters
 from p2p_labeldp.network import event_loop as loops
-from p2p_labeldp.network.learner import serve
+from p2p_labeldp.network.learner import LearnerSetup, run_learner
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
@@ -42,16 +42,8 @@ def main() -> int:
         stopped = asyncio.Event()
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
         identity = randomness.secure().identity()
-        handed_over = await serve(
-            _read_terms,
-            keys=Keys(identity),
-            host=host,
-            port=port,
-            sink=pipe,
-            announce=_announce,
-            stopped=stopped,
-        )
-        return msgspec.structs.replace(handed_over, identity=identity)
+        setup = LearnerSetup(keys=Keys(identity), host=host, port=port, sink=pipe, announce=print_address)
+        return msgspec.structs.replace(await run_learner(_read_terms, setup, stopped), identity=identity)
 
     outcome = loops.run(run())
     pipe.flush()
@@ -68,7 +60,8 @@ async def _read_terms() -> RoundParameters:
     return terms
 
 
-def _announce(address: Address) -> None:
+def print_address(address: Address) -> None:
+    """Writes the learner's address to standard output, for the program that started it."""
     sys.stdout.buffer.write(str(address).encode() + b"\n")
     sys.stdout.buffer.flush()
 

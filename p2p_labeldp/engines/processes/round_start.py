@@ -63,21 +63,21 @@ class Opening:
             self._open = True
         self._timer.cancel()
         self.at = time.monotonic()
-        told, patience = self._order(self.at - self._began)
+        data, patience = self._order(self.at - self._began)
         with suppress(OSError), self._learner:  # if the learner is gone, reading its data shows it
-            self._learner.write(told)
+            self._learner.write(data)
         if self._opened is not None:
             self._opened.close()
         if patience is not None:
             self._timer = _later(patience, self._give_up)
 
     def without_learner(self) -> None:
-        """The learner is gone, so peers that still run after a while are stopped."""
+        """Called when the learner has ended. Peers that still run after ``END_SECONDS`` are stopped."""
         self._timer.cancel()
         self._timer = _later(END_SECONDS, self._give_up)
 
     def cancel(self) -> None:
-        """All processes have ended."""
+        """Cancels the timer, when all processes have ended."""
         self._timer.cancel()
         if self._opened is not None:
             self._opened.close()

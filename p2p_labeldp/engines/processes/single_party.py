@@ -22,10 +22,10 @@ from p2p_labeldp import events as facts
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.interface import PeerSpec, of_study
+from p2p_labeldp.engines.processes.learner import print_address
 from p2p_labeldp.events import Event
-from p2p_labeldp.network.learner import serve
+from p2p_labeldp.network.learner import LearnerSetup, run_learner
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 EVERYWHERE = "0.0.0.0"  # noqa: S104  nothing else runs on this host
@@ -47,19 +47,18 @@ def main() -> int:
 
 
 async def _learner(terms: RoundParameters, host: str, port: int) -> None:
-    told, stopped = asyncio.Event(), asyncio.Event()
+    signalled, stopped = asyncio.Event(), asyncio.Event()
     loop = asyncio.get_running_loop()
-    loop.add_signal_handler(signal.SIGUSR1, told.set)
+    loop.add_signal_handler(signal.SIGUSR1, signalled.set)
     loop.add_signal_handler(signal.SIGTERM, stopped.set)
 
-    async def when_told() -> RoundParameters:
-        await told.wait()
+    async def when_signalled() -> RoundParameters:
+        await signalled.wait()
         return terms
 
     keys = Keys(randomness.secure().identity())
-    await serve(
-        when_told, keys=keys, host=host, port=port, sink=_say, announce=_announce, stopped=stopped, bind=EVERYWHERE
-    )
+    setup = LearnerSetup(keys=keys, host=host, port=port, sink=_say, announce=print_address, bind=EVERYWHERE)
+    await run_learner(when_signalled, setup, stopped)
 
 
 async def _peer(spec: PeerSpec) -> None:
@@ -71,11 +70,6 @@ async def _peer(spec: PeerSpec) -> None:
 
 def _say(fact: Event) -> None:
     sys.stdout.buffer.write(facts.encode(fact) + b"\n")
-    sys.stdout.buffer.flush()
-
-
-def _announce(address: Address) -> None:
-    sys.stdout.buffer.write(str(address).encode() + b"\n")
     sys.stdout.buffer.flush()
 
 

@@ -206,12 +206,12 @@ def _feed(
     packed: int,
 ) -> None:
     """Sends the zygote each peer's part. Runs in its own thread, because the zygote takes only what it can fork."""
-    told_peers, preparation = specs(learner), prepare()
+    peers, preparation = specs(learner), prepare()
     with batches, suppress(OSError):  # if the zygote is gone, the listener notices
         if preparation is not None:
             send_batch(batches, preparation, kind=PREPARATION)
-        for first in range(0, len(told_peers), packed):
-            send_batch(batches, told_peers[first : first + packed])
+        for first in range(0, len(peers), packed):
+            send_batch(batches, peers[first : first + packed])
 
 
 def _stop_after(zygote: subprocess.Popen[bytes], learner: subprocess.Popen[bytes]) -> None:

@@ -32,7 +32,7 @@ from p2p_labeldp.network.http import posting
 from p2p_labeldp.network.http.connection_limit import ConnectionLimit, HostPort
 from p2p_labeldp.network.http.conventions import CONTENT_TYPE, MAX_BODY_BYTES, ROUTE, TOO_MANY, USER_AGENT
 from p2p_labeldp.network.http.posting import Unreadable
-from p2p_labeldp.protocol.address import Destination, authority, format_address
+from p2p_labeldp.protocol.address import Address, authority, format_address
 
 MAX_CLIENT_CONNECTIONS = 64  # of a process, which may send to thousands of peers
 MAX_CONNECTIONS_TO_ONE = 16
@@ -105,7 +105,7 @@ class HttpClient:
         while self._sessions:
             await self._sessions.popitem()[1].close()
 
-    async def post(self, key: SigningKey, to: Destination, body: bytes, *, timeout: float) -> bytes:
+    async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:
         """Sends ``body`` to ``to`` and returns the body of its response.
 
         Args:
@@ -133,7 +133,7 @@ class HttpClient:
         except (Unreadable, OSError, ConfigurationError) as error:
             raise PeerUnreachable(f"{format_address(to)} can't be reached: {error}") from error
 
-    async def _exchange(self, key: SigningKey, to: Destination, body: bytes) -> bytes:
+    async def _exchange(self, key: SigningKey, to: Address, body: bytes) -> bytes:
         keep = (to.host, to.port) in self._keep_alive
         if keep not in self._sessions:
             self._sessions[keep] = posting.open_session(local_host=self._local_host, keep_alive=keep)
@@ -180,7 +180,7 @@ class HttpClient:
             return answer.body
         raise self._refusal(to, answer.status, answer.body, theirs=verified.created)
 
-    def _refusal(self, to: Destination, status: int, reply: bytes, *, theirs: int) -> Exception:
+    def _refusal(self, to: Address, status: int, reply: bytes, *, theirs: int) -> Exception:
         text = reply[:80].decode("ascii", "replace")
         word, _, allowed = text.partition(" ") if _WORD.fullmatch(text) else ("unknown", "", "")
         if not 400 <= status < 500 or status == TOO_MANY:

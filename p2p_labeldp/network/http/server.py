@@ -138,7 +138,7 @@ class HttpServer:
         self._senders, self._everybody = Limiter(sender_rate), Limiter(total_rate, capacity=1)
         self._buffered = 0
         self._connections: dict[Connection, None] = {}  # the oldest first
-        # Those without a whole request, by address; the one that has waited longest first.
+        # Connections without a whole request, by address; the one that has waited longest first.
         self._arriving: dict[bytes, dict[Connection, None]] = {}
         self._listener: asyncio.Server | None = None
         self._manager: web.Server | None = None
@@ -295,7 +295,7 @@ class HttpServer:
             raise Unfit(413, "size")
         if request.headers.get("expect", "").lower() == "100-continue" and request.version >= aiohttp.HttpVersion11:
             await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
-            request.writer.output_size = 0  # else aiohttp takes this for the response
+            request.writer.output_size = 0  # otherwise aiohttp takes this for the response
         content = request.content
         if content.is_eof():  # most bodies arrive with their header
             return content.read_nowait()

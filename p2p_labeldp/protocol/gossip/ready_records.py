@@ -2,7 +2,7 @@
 
 At the exchange deadline each peer that could answer all label requests signs one ready record and gossips it. The
 record says whether the peer holds an answer itself. A peer signs none if it accepted its roster too late, or was
-suspended during the exchange: it may have answered only some of the requests, and the guarantee assumes that a member
+suspended during the exchange. It may then have answered only some requests, but the guarantee assumes that a member
 answers all or none.
 
 A peer reports only if it is ready, its selected member is ready, and at least h ready members hold an answer. The last

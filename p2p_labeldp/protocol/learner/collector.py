@@ -20,7 +20,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import replace
 from enum import Enum, auto
 from typing import Any
 
@@ -49,6 +49,7 @@ from p2p_labeldp.protocol.messages import (
     Report,
     RosterReply,
 )
+from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.stored_events import AcceptedFrom, Closed, Heard, Rostered, SignedRoster, TimedBy, exported
 from p2p_labeldp.protocol.timetable import open_timetable
 
@@ -71,17 +72,6 @@ TRANSITIONS: dict[tuple[CollectorState, str], CollectorState] = {
     (CollectorState.ACCEPTING, "closing deadline"): CollectorState.ACCEPTING,  # restarted after the first report
     **{(state, "end"): CollectorState.ENDED for state in CollectorState if state is not CollectorState.ENDED},
 }
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class AcceptedReport:
-    """One example for the training: features of the reporting peer, flipped label of an unknown member."""
-
-    reporter: bytes
-    ordinal: int
-    cluster: int
-    features: tuple[float, ...]
-    label: int
 
 
 class Collector(StateMachine):
@@ -207,6 +197,7 @@ class Collector(StateMachine):
                 self.accepts_from = ends.exchange
             case AcceptedFrom():
                 self.reports[fact.reporter] = AcceptedReport(
+                    peer=fact.peer,
                     reporter=fact.reporter,
                     ordinal=fact.ordinal,
                     cluster=fact.cluster,
@@ -281,7 +272,7 @@ class Collector(StateMachine):
             self._early.begin([(self.rosters.get(one), known.members(one)) for one in known], now)
 
     def _on_all_there(self, now: float) -> None:
-        """Joining ends early."""
+        """Ends joining early."""
         if self.state is CollectorState.GATHERING:
             self.clear_alarm("final pull")
             self.hasten_alarm("join", now)
@@ -371,13 +362,9 @@ class Collector(StateMachine):
             self._early.release(now)
         return receipt
 
-    def _accept(
-        self, message: Report, content: reports.OpenedReport, *, sender: bytes, cluster: int, now: float
-    ) -> Receipt:
+    def _accept(self, message: Report, content: AcceptedReport, *, sender: bytes, cluster: int, now: float) -> Receipt:
         ordinal, name = self._ordinals[sender], self.name_of(sender)
-        self.reports[sender] = AcceptedReport(
-            reporter=sender, ordinal=ordinal, cluster=cluster, features=content.features, label=content.label
-        )
+        self.reports[sender] = replace(content, peer=name, ordinal=ordinal, cluster=cluster, reporter=sender)
         digest, receipt = reports.digest(message), Receipt(reports.sign_receipt(message, sender, keys=self._keys))
         self._receipts[sender] = (digest, receipt)
         self.persist(

@@ -1,4 +1,4 @@
-"""How a learner ends phases early: it sends each member its roster, and then all members one timetable.
+"""Ends phases early: the learner sends each member its roster, and then all members one timetable.
 
 It signs the timetable when all members have accepted their rosters, or after a timeout. This is always before the
 manifest's join deadline, so no peer has selected a member yet. If in any cluster fewer members than its holding minimum
@@ -20,8 +20,8 @@ from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, Begin, Done, Message, Refusal, RosterReply
 
 SEND_SECONDS = 10.0
-# Until a member that was not ready, or did not reply, gets its message again. More than half a period, because a roster
-# must list everyone whom a peer knew half a period before it came: also those of whom it hears after the first message.
+# Pause before a message is repeated, in gossip periods. A roster must list every member that a peer has known for half
+# a period. After a longer pause, this includes the members that the peer learned of just after the first message.
 AGAIN_PERIODS = 0.6
 MAX_AGAIN_SECONDS = 2.0  # the gossip period of a large local run is almost a minute
 MAX_PENDING = 512  # messages without a reply; further ones would time out while they wait for a connection

@@ -102,7 +102,7 @@ class JoinPhase:
         peer.send(peer.learner, request, self.take_roster, now, peer.deadlines.exchange)
 
     def take_roster(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        """What the learner replied, or sent by itself: its roster, if all is well."""
+        """Checks a roster that the learner sent. After any other reply, the peer asks again or abstains."""
         peer = self._peer
         if peer.state is not PeerState.COMMITTING:
             return

@@ -26,7 +26,7 @@ REPEATS = 2  # probes that are sent while a label request waits for its answer: 
 
 
 def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness) -> list[bytes]:
-    """The members that a peer probes. The same peer draws the same ones for the same roster, also after a restart."""
+    """Draws the members that a peer probes. The same roster gives the same ones, also after a restart."""
     others = [member for member in roster.members if member != me]
     number = number_of_probes(len(roster.members), roster.roster.holding_minimum)
     return probes(randomness, round_id=roster.roster.round_id, roster=roster.digest).sample(others, number)
@@ -44,7 +44,7 @@ class Probing:
         self._due: dict[bytes, float] = {}  # when to send the next probe to a silent member, unless it replies before
 
     def begin(self, now: float) -> None:
-        """Probes all silent members at once: with the first label request, whatever becomes of that request."""
+        """Sends the first probes. They go out with the first label request, and do not depend on its result."""
         self._due = dict.fromkeys(self._peer.my.silent, now)
         self.on_probe(now)
 

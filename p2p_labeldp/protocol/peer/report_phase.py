@@ -23,7 +23,7 @@ class ReportPhase:
         self._peer = peer
 
     def end_closing_early(self, now: float) -> None:
-        """With a timetable and the ready records of all members, nothing can change any more whether this peer reports.
+        """Ends the closing phase if the peer has a timetable and all ready records. Its decision is then final.
 
         It is not enough that the selected member is ready and h members hold an answer: the time of a report would then
         depend on the selected member.
@@ -33,7 +33,7 @@ class ReportPhase:
             peer.hasten_alarm("closing", now)
 
     def on_closing_deadline(self, now: float) -> None:
-        """Ends the round for this peer if it may not report. Otherwise draws the time of its report."""
+        """Draws the time of the report if this peer may report. Otherwise the peer abstains."""
         peer, exchange = self._peer, self._peer.my.exchange
         peer.clear_alarm(dissemination.ALARM)
         ready, holding = peer.my.closing.tally()

@@ -94,13 +94,13 @@ class Exchange:
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
     def flip(self) -> int:
-        """The flipped label; tossed at the first call, remembered ever after."""
+        """Returns the flipped label. The first call draws it, and later calls return the same."""
         if self._flipped is None:
             probability = self._roster.roster.flip_probability
-            coin = self._randomness.flip_word(label_id=self._example.label_id, flip_probability=probability)
+            word = self._randomness.flip_word(label_id=self._example.label_id, flip_probability=probability)
             self._flipped = randomized_response.flip(
                 self._example.label,
-                coin,
+                word,
                 randomized_response.flip_threshold(probability, self._num_classes),
                 num_classes=self._num_classes,
             )
@@ -129,7 +129,7 @@ class Exchange:
         return asker in self._given
 
     def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
-        """Why a request of ``asker`` about the roster with this digest is refused; None if it is not."""
+        """Returns a refusal if ``asker`` is no member or names another roster's digest, otherwise None."""
         if asker not in self._roster.member_set:
             return Refusal("not_in_roster")
         if roster != self._roster.digest:
@@ -153,10 +153,10 @@ class Exchange:
         """Selects a member uniformly from the roster, possibly the peer itself."""
         self._go("drawn")
         members = self._roster.members
-        coin = self._randomness.mate_word(
+        word = self._randomness.mate_word(
             label_id=self._example.label_id, round_id=self._roster.roster.round_id, roster=self._roster.digest
         )
-        self.mate = members[resampling.mate_index(coin, len(members))]
+        self.mate = members[resampling.mate_index(word, len(members))]
         return self.mate
 
     def ask(self) -> Ask:

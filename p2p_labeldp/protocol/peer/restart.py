@@ -15,8 +15,7 @@ If the round is over, the outcome is ``failed`` (``crashed``). If the learner ca
 or ``failed`` (``no_receipt``) if the report had been sent. In both cases the label is spent if the peer had accepted a
 roster.
 
-The peer repeats no random choice and no flip. What it would have done in a phase that ended before its restart, it does
-not do later.
+The peer repeats no random choice and no flip. It skips the steps of phases that ended before its restart.
 """
 
 from __future__ import annotations

@@ -26,7 +26,7 @@ from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, Message, NoSum, Receipt, Refusal, Report
-from p2p_labeldp.protocol.report import OpenedReport
+from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.stored_events import Heard, Replied, SignedRoster, StepEnded
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.adder import Adder
@@ -171,7 +171,7 @@ class SumCollector(Collector):
                 self._keep(Counted(peer=self.name, at=now, cluster=cluster, members=len(members), counts=tuple(row)))
             for place, label in zip(members, drawn_labels(row, size=len(members), cluster=cluster), strict=True):
                 if (member := adder.terms.members[place]) not in self.reports:
-                    content = OpenedReport(features=adder.features[place], label=label)
+                    content = AcceptedReport(features=adder.features[place], label=label)
                     self._accept(adder.reports[place], content, sender=member, cluster=cluster, now=now)
         return None
 

@@ -1,4 +1,4 @@
-"""What a round of masked counts adds up, from its manifest and a roster."""
+"""Derives the vectors and parameters of a round of masked counts from its manifest and a roster."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What members and learner of a masked sum must compute alike: signed lists of members, masks, and sizes.
+"""Computations that members and learner of a masked sum share: signed lists of members, masks, and sizes.
 
 A member is named by its *place*, its index in the roster.
 """
