@@ -15,7 +15,7 @@ The folders, from the bottom up; a module imports only from the lines above its 
 - ``network``: sockets, clocks and disks
 - ``engines``, ``results``: three ways to run a round; its result and signed statement
 - ``experiment``, ``updates``: from a configuration to a result; the whole pipeline of private model updates
-- ``reports``: tables, plots, the HTML report, the dashboard
+- ``reports``, ``sites``: tables, plots, the HTML report, the dashboard; a study among organisations
 - ``studies``, ``deployment``: the Python functions, comparing and measuring; files for containers
 - ``cli``: the commands
 

@@ -73,7 +73,7 @@ Example:
 
 LARGE_CLUSTER = 20_000
 LARGE_CLUSTER_OF_CLASSES = 100
-"""Members times rounds up to which the guarantee against a coalition takes a few seconds."""
+"""Largest product of members and rounds for which the guarantee against a coalition takes only seconds."""
 MAX_REPORTS = 10**8
 MAX_SIZE_OF_CLASSES, MAX_REPORTS_OF_CLASSES = 20_000, 200_000
 
@@ -100,7 +100,7 @@ def resampling(
     flip: Annotated[float, typer.Option(metavar="F", help="Flip probability, 0 to (K - 1)/K.")],
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
     exchange: Annotated[
-        str, typer.Option(metavar="resample|permute", help="As peers do, or by a trusted shuffler.")
+        str, typer.Option(metavar="resample|permute", help="Resample as peers do, or use a trusted shuffler.")
     ] = "resample",
     reports: Annotated[int | None, typer.Option(metavar="R", help="Reports per round. Default: S.")] = None,
     rounds: Annotated[
@@ -115,8 +115,8 @@ def resampling(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """See ``RESAMPLING_HELP``."""
-    asked = {
+    """Runs ``p2p-labeldp account resampling``, which ``RESAMPLING_HELP`` describes."""
+    options = {
         "cluster_size": cluster_size,
         "flip_probability": flip,
         "exchange": exchange,
@@ -126,7 +126,7 @@ def resampling(
         "num_classes": classes,
     }
     with refusing():
-        record = _resampling_record(asked, delta, colluders, epsilons or [])
+        record = _resampling_record(options, delta, colluders, epsilons or [])
     if as_json:
         answer(record, as_json=True)
         return
@@ -136,75 +136,75 @@ def resampling(
 
 
 def _resampling_record(
-    asked: dict[str, Any], delta: float | None, colluders: int | None, epsilons: list[float]
+    options: dict[str, Any], delta: float | None, colluders: int | None, epsilons: list[float]
 ) -> dict[str, Any]:
     from p2p_labeldp.accounting.ranges import check_epsilon
     from p2p_labeldp.accounting.views import views
 
-    size = check_size(asked["cluster_size"])
+    size = check_size(options["cluster_size"])
     points = [check_epsilon(epsilon) for epsilon in epsilons]
     at = delta_of(size, delta)
-    check_flip(asked["flip_probability"])
-    _check_affordable(asked)
+    check_flip(options["flip_probability"])
+    _check_affordable(options)
     if colluders is None:
-        colluders = _default_colluders(asked)
+        colluders = _default_colluders(options)
     else:
         check_colluders(colluders, size)
-    stated = views(**asked, delta=delta, colluders=(colluders,))
+    stated = views(**options, delta=delta, colluders=(colluders,))
     learner, everyone = stated[0], stated[-2]
-    worst_ones, direction = _worst(asked, at, learner)
+    worst_ones, direction = _worst(options, at, learner)
     return {
         "delta": at,
         "epsilon": learner.epsilon,
         "local_epsilon": everyone.epsilon,
         "worst_ones": worst_ones,
         "direction": direction,
-        "profile": [{"epsilon": point, "delta": found} for point, found in _profile(asked, points)],
+        "profile": [{"epsilon": point, "delta": found} for point, found in _profile(options, points)],
         "views": [asdict(guarantee) for guarantee in stated],
     }
 
 
-def _check_affordable(asked: dict[str, Any]) -> None:
+def _check_affordable(options: dict[str, Any]) -> None:
     """Refuses numbers that would take too much time or memory."""
     from p2p_labeldp.accounting.ranges import check_count
 
-    size = asked["cluster_size"]
-    check_count(asked["rounds"], "rounds")
-    many = asked["num_classes"] > 2
+    size = options["cluster_size"]
+    check_count(options["rounds"], "rounds")
+    many = options["num_classes"] > 2
     if many and size > MAX_SIZE_OF_CLASSES:
         raise ConfigurationError(
             f"{size} given; 1 to {MAX_SIZE_OF_CLASSES} are possible with more than 2 classes", field="cluster_size"
         )
     most = MAX_REPORTS_OF_CLASSES if many else MAX_REPORTS
-    if _reports(asked) > most:
-        raise ConfigurationError(f"{_reports(asked)} given in all rounds; up to {most} are possible", field="reports")
+    if _reports(options) > most:
+        raise ConfigurationError(f"{_reports(options)} given in all rounds; up to {most} are possible", field="reports")
 
 
-def _default_colluders(asked: dict[str, Any]) -> int:
+def _default_colluders(options: dict[str, Any]) -> int:
     """Returns 1 if an accountant covers one colluding member in a few seconds, otherwise 0."""
-    size, rounds = asked["cluster_size"], asked["rounds"]
-    if asked["reports"] not in (None, size) or (asked["fresh"] and rounds > 1):
+    size, rounds = options["cluster_size"], options["rounds"]
+    if options["reports"] not in (None, size) or (options["fresh"] and rounds > 1):
         return 0
-    large = LARGE_CLUSTER if asked["num_classes"] == 2 else LARGE_CLUSTER_OF_CLASSES
+    large = LARGE_CLUSTER if options["num_classes"] == 2 else LARGE_CLUSTER_OF_CLASSES
     return 1 if size > 1 and size * rounds <= large else 0
 
 
-def _worst(asked: dict[str, Any], delta: float, learner: Guarantee) -> tuple[int | None, str | None]:
+def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[int | None, str | None]:
     """Returns the number of ones and the direction with the largest loss, or None twice if epsilon is only a bound."""
     from p2p_labeldp.accounting import cluster as resampling
     from p2p_labeldp.accounting import shuffle
 
-    if not learner.method.startswith("exact") or asked["num_classes"] > 2:
+    if not learner.method.startswith("exact") or options["num_classes"] > 2:
         return None, None
-    cluster = {name: asked[name] for name in ("cluster_size", "flip_probability")}
-    if asked["exchange"] == "permute":
+    cluster = {name: options[name] for name in ("cluster_size", "flip_probability")}
+    if options["exchange"] == "permute":
         loss = shuffle.loss(**cluster, delta=delta)
     else:
-        loss = resampling.loss(**cluster, delta=delta, reports=_reports(asked))
+        loss = resampling.loss(**cluster, delta=delta, reports=_reports(options))
     return loss.worst_ones, loss.direction
 
 
-def _profile(asked: dict[str, Any], epsilons: list[float]) -> list[tuple[float, float]]:
+def _profile(options: dict[str, Any], epsilons: list[float]) -> list[tuple[float, float]]:
     """Returns pairs of epsilon and delta against the learner."""
     if not epsilons:
         return []
@@ -212,28 +212,28 @@ def _profile(asked: dict[str, Any], epsilons: list[float]) -> list[tuple[float, 
     from p2p_labeldp.accounting import multiclass, shuffle
     from p2p_labeldp.errors import UnsupportedComposition
 
-    if asked["fresh"] and asked["rounds"] > 1:
+    if options["fresh"] and options["rounds"] > 1:
         raise UnsupportedComposition("no delta can be computed for an epsilon with --fresh; leave --epsilon out")
-    permuted = asked["exchange"] == "permute"
-    cluster = {name: asked[name] for name in ("cluster_size", "flip_probability")}
-    if asked["num_classes"] > 2:
+    permuted = options["exchange"] == "permute"
+    cluster = {name: options[name] for name in ("cluster_size", "flip_probability")}
+    if options["num_classes"] > 2:
         if permuted:
-            members = multiclass.Classes(**cluster, num_classes=asked["num_classes"])
+            members = multiclass.Classes(**cluster, num_classes=options["num_classes"])
             pair = multiclass.shuffled(members)
             return [(point, min(pair.delta(point), members.local_delta(point))) for point in epsilons]
-        members = multiclass.Classes(**cluster, num_classes=asked["num_classes"], reports=_reports(asked))
+        members = multiclass.Classes(**cluster, num_classes=options["num_classes"], reports=_reports(options))
         return [(point, multiclass.delta(members, point)) for point in epsilons]
     if permuted:
         losses = shuffle.profile(**cluster, epsilons=epsilons)
     else:
-        losses = resampling.profile(**cluster, epsilons=epsilons, reports=_reports(asked))
+        losses = resampling.profile(**cluster, epsilons=epsilons, reports=_reports(options))
     return [(loss.epsilon, loss.delta) for loss in losses]
 
 
-def _reports(asked: dict[str, Any]) -> int:
+def _reports(options: dict[str, Any]) -> int:
     """Number of reports from one set of flipped labels. Rounds that reuse the flipped labels count as one."""
-    each: int = asked["cluster_size"] if asked["reports"] is None else asked["reports"]
-    return each if asked["fresh"] else each * int(asked["rounds"])
+    each: int = options["cluster_size"] if options["reports"] is None else options["reports"]
+    return each if options["fresh"] else each * int(options["rounds"])
 
 
 @app.command("privunit2", help=PRIVUNIT2_HELP)
@@ -241,11 +241,11 @@ def privunit2(
     dimension: Dimension,
     epsilon: Level,
     calibration: Annotated[
-        str, typer.Option(metavar="exact|theorem1", help="By the exact epsilon, or by the paper's conditions.")
+        str, typer.Option(metavar="exact|theorem1", help="Calibrate by the exact epsilon, or as in the paper.")
     ] = "exact",
     as_json: Json = False,
 ) -> None:
-    """See ``PRIVUNIT2_HELP``."""
+    """Runs ``p2p-labeldp account privunit2``, which ``PRIVUNIT2_HELP`` describes."""
     from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 
     with refusing():
@@ -259,7 +259,7 @@ def privunit2(
 
 @app.command("privunit-inf", help=PRIVUNIT_INF_HELP)
 def privunit_inf(dimension: Dimension, epsilon: Level, as_json: Json = False) -> None:
-    """See ``PRIVUNIT_INF_HELP``."""
+    """Runs ``p2p-labeldp account privunit-inf``, which ``PRIVUNIT_INF_HELP`` describes."""
     from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
 
     with refusing():
@@ -276,7 +276,7 @@ def scalar(
     radius: Radius = None,
     as_json: Json = False,
 ) -> None:
-    """See ``SCALAR_HELP``."""
+    """Runs ``p2p-labeldp account scalar``, which ``SCALAR_HELP`` describes."""
     from p2p_labeldp.updates.mechanisms.scalar import ScalarDP
 
     with refusing():
@@ -286,7 +286,7 @@ def scalar(
 
 @app.command("scalar-rel", help=SCALAR_REL_HELP)
 def scalar_rel(epsilon: Level, max_radius: MaxRadius = 1.0, radius: Radius = None, as_json: Json = False) -> None:
-    """See ``SCALAR_REL_HELP``."""
+    """Runs ``p2p-labeldp account scalar-rel``, which ``SCALAR_REL_HELP`` describes."""
     from p2p_labeldp.updates.mechanisms.scalar import ScalarRelDP
 
     with refusing():

@@ -36,9 +36,9 @@ Examples:
 
 MASKED_COUNTS_HELP = """Masked counts: members add up labels and noise, so that only noisy counts are known.
 
-Epsilon holds at delta = 0 against the learner with up to --colluding of the group. With fewer honest members in the
-sum, less noise protects a label: --honest gives the epsilon of a sum with so many. More malicious members than
---colluding can also uncover a single member's value, so against them only `epsilon_with_all` holds. The group is the
+Epsilon holds at delta = 0 against the learner and malicious members, whose share of the group is at most --colluding.
+With fewer honest members in the sum, less noise protects a label; --honest R gives the epsilon for R of them. A larger
+share of malicious members can uncover a single member's value, and then only `epsilon_with_all` holds. The group is the
 cluster, or all peers if they form one group.
 
 Examples:
@@ -50,8 +50,8 @@ Examples:
 
 FEATURE_SUMS_HELP = """Masked feature sums: members add up their features by class, with noise.
 
-Epsilon holds at delta against the learner with up to --colluding of the members. With more of them, only a member's own
-share of the noise is left, which protects little.
+Epsilon holds at delta against the learner and malicious members, whose share is at most --colluding. With more of them,
+only a member's own share of the noise is left, which protects little.
 
 Example:
 
@@ -69,7 +69,7 @@ With --iteration, one pass over batches of B releases only the last weights. The
 deviation, divided by the largest distance between the gradients of two neighbours. `random_order` holds for a secret
 uniform order, `worst` for any order. The quantiles say how many examples have a smaller epsilon; they are no guarantee.
 
-Delta is 1/N unless given. There `random_order` guarantees nothing, so it is also stated at 1/(10 N).
+Delta is 1/N unless given. At 1/N `random_order` guarantees nothing, so it is also stated at 1/(10 N).
 
 Examples:
 
@@ -96,7 +96,7 @@ def uniform_rr(
     redraw: Redraw = None,
     as_json: Json = False,
 ) -> None:
-    """See ``UNIFORM_RR_HELP``."""
+    """Runs ``p2p-labeldp account uniform-rr``, which ``UNIFORM_RR_HELP`` describes."""
     from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 
     with refusing(redraw_probability="--redraw"):
@@ -121,7 +121,7 @@ def cluster_rr(
     redraw: Redraw = None,
     as_json: Json = False,
 ) -> None:
-    """See ``CLUSTER_RR_HELP``."""
+    """Runs ``p2p-labeldp account cluster-rr``, which ``CLUSTER_RR_HELP`` describes."""
     from p2p_labeldp.mechanisms.cluster_rr import NOISE_SHARE, ClusterRR
     from p2p_labeldp.mechanisms.discrete_laplace import scale_up
 
@@ -156,7 +156,7 @@ def masked_counts(
     colluding: Annotated[float, typer.Option(metavar="P", help="Share of members that may be malicious.")] = 0.05,
     as_json: Json = False,
 ) -> None:
-    """See ``MASKED_COUNTS_HELP``."""
+    """Runs ``p2p-labeldp account masked-counts``, which ``MASKED_COUNTS_HELP`` describes."""
     from p2p_labeldp.accounting import masked_sums
     from p2p_labeldp.accounting.ranges import check_count
     from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
@@ -199,7 +199,7 @@ def masked_feature_sums(
     colluding: Annotated[float, typer.Option(metavar="P", help="Share of members that may be malicious.")] = 0.05,
     as_json: Json = False,
 ) -> None:
-    """See ``FEATURE_SUMS_HELP``."""
+    """Runs ``p2p-labeldp account masked-feature-sums``, which ``FEATURE_SUMS_HELP`` describes."""
     from p2p_labeldp.accounting.ranges import check_count
     from p2p_labeldp.mechanisms.masked_counts import Group
     from p2p_labeldp.results import feature_sums
@@ -235,7 +235,7 @@ def dp_sgd(
     ] = 0,
     as_json: Json = False,
 ) -> None:
-    """See ``DP_SGD_HELP``."""
+    """Runs ``p2p-labeldp account dp-sgd``, which ``DP_SGD_HELP`` describes."""
     from p2p_labeldp.accounting.ranges import check_count
 
     with refusing(

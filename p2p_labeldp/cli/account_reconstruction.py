@@ -37,7 +37,7 @@ Examples:
 
 MECHANISMS = "privunit2|privunit-g|privunit-inf"
 MAX_WORK = 5 * 10**8
-"""Most random numbers, or compared subsets, in one attack. They take less than a minute."""
+"""Maximum number of random values, or of compared subsets, in one attack. That many take less than a minute."""
 
 
 def command(
@@ -66,7 +66,7 @@ def command(
     seed: Annotated[int, typer.Option(metavar="N", help="Seed of the attack's random choices, 0 to 2^64 - 1.")] = 0,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp account reconstruction``, which ``HELP`` describes."""
     if (epsilon is None) == (success is None):
         raise ConfigurationError("give either --epsilon or --success")
     sphere = {"--dimension": dimension, "--alpha": alpha}
@@ -135,15 +135,15 @@ def _attacked(name: str, prior: dict[str, Any], bound: ReconstructionBound, tria
         possible = f"1 to {most} are possible" if most else "fewer dimensions or participations are possible"
         raise ConfigurationError(f"{trials} given; {possible} here", field="trials")
     mechanism = kinds[name].calibrated(dimension=words, epsilon=bound.epsilon)
-    coins: dict[str, Any] = {
+    settings: dict[str, Any] = {
         "trials": trials,
         "participations": bound.participations,
         "rng": numpy_generator(check_seed(seed), Stream.ATTACK),
     }
     if "alpha" in prior:
-        found = attack_direction(mechanism, alpha=prior["alpha"], **coins)
+        found = attack_direction(mechanism, alpha=prior["alpha"], **settings)
     else:
-        found = attack_dictionary(mechanism, members=prior["members"], wrong=prior["wrong"], **coins)
+        found = attack_dictionary(mechanism, members=prior["members"], wrong=prior["wrong"], **settings)
     above = found.success_lower(1.0 - SIGNIFICANCE) > bound.success
     return {
         "mechanism": name,

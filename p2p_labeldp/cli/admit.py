@@ -33,7 +33,7 @@ def command(
     ] = None,
     remove: Annotated[bool, typer.Option("--remove", help="Remove the site from later rounds.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp admit``, which ``HELP`` describes."""
     import asyncio
 
     from p2p_labeldp.sites import codes, invitation, office

@@ -56,7 +56,7 @@ from p2p_labeldp.errors import ConfigurationError, LabelDPError
 NAME = "p2p-labeldp"
 FAILED, BAD_INPUT, INTERRUPTED = 1, 2, 130
 NUMBERS = {"float_parsing": "a number", "int_parsing": "a whole number"}
-"""Values that an option needs, by the type of pydantic's error."""
+"""Description of the expected value, for each type of pydantic's parsing errors."""
 
 # Base class of typer's usage errors: click's class, or the private copy of it that newer releases of typer contain.
 _UsageError: type[Exception] = typer.BadParameter.__mro__[1]

@@ -65,7 +65,7 @@ def command(
     epsilon: Annotated[float | None, typer.Option(metavar="E", help="Target of masked_counts. Default: 1.")] = None,
     honest: Annotated[int | None, typer.Option(metavar="R", help="Honest members in a sum of masked_counts.")] = None,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp audit``, which ``HELP`` describes."""
     if engine not in ENGINES:
         raise ConfigurationError(f"{engine!r} given; one of {', '.join(ENGINES)} is possible", field="--engine")
     if engine == "population" and peers is not None:
@@ -110,13 +110,13 @@ def command(
 
 def _progress(trials: int, clock: Callable[[], float] = time.monotonic) -> Callable[[int], None]:
     """Returns a callback that prints the number of finished rounds to stderr, every few seconds."""
-    done, said = 0, clock()
+    done, printed_at = 0, clock()
 
     def drawn(rounds: int) -> None:
-        nonlocal done, said
+        nonlocal done, printed_at
         done += rounds
-        if (now := clock()) - said >= SECONDS_BETWEEN_LINES:
-            said = now
+        if (now := clock()) - printed_at >= SECONDS_BETWEEN_LINES:
+            printed_at = now
             print(f"{done:,} of {trials:,} rounds done", file=sys.stderr, flush=True)
 
     return drawn

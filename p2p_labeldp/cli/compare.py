@@ -52,7 +52,7 @@ def command(
     read: data_source.Read = None,
     sheet: data_source.Sheet = None,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp compare``, which ``HELP`` describes."""
     about = data_source.asked(
         configuration,
         csv=csv,

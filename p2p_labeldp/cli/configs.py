@@ -21,7 +21,7 @@ Example:
 
 
 def command() -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp configs``, which ``HELP`` describes."""
     from p2p_labeldp import config
 
     names = config.known()
@@ -45,7 +45,5 @@ def _described(chosen: Config) -> str:
         if mechanism.target_epsilon is None
         else f"epsilon {mechanism.target_epsilon:g} at delta = 1/size^2"
     )
-    return (
-        f"{chosen.data.name}, {peers}; {clusters.count} clusters merged to {clusters.minimum_size} members or more;"
-        f" {noise}"
-    )
+    count = f"{clusters.count} cluster{'s' * (clusters.count != 1)}"
+    return f"{chosen.data.name}, {peers}; {count} merged to {clusters.minimum_size} members or more; {noise}"

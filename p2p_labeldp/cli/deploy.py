@@ -93,7 +93,7 @@ def compose(
     ] = None,
     overrides: Overrides = None,
 ) -> None:
-    """See ``COMPOSE_HELP``."""
+    """Runs ``p2p-labeldp deploy compose``, which ``COMPOSE_HELP`` describes."""
     from p2p_labeldp.deployment import compose as composing
     from p2p_labeldp.deployment import plan as planning
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
@@ -134,7 +134,7 @@ def k8s(
         typer.Option(metavar="NAME", help="Storage class with ReadWriteMany. With it, peers outlast their pods."),
     ] = None,
 ) -> None:
-    """See ``K8S_HELP``."""
+    """Runs ``p2p-labeldp deploy k8s``, which ``K8S_HELP`` describes."""
     if storage_class is not None and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", storage_class):
         raise ConfigurationError(
             f"{storage_class[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
@@ -164,7 +164,7 @@ def k8s(
 
 
 def _counted(shards: int | None) -> AbstractContextManager[None]:
-    """Adds to errors about the number of containers that it is ``--peers``, if ``--shards`` is not given."""
+    """Makes errors about ``--shards`` say that its value came from ``--peers``, if ``--shards`` was not given."""
     return renaming_field({} if shards is not None else {"--shards": "--shards (not given, so --peers)"})
 
 
@@ -200,7 +200,8 @@ def _example(directory: str, index: int) -> ShardContent:
         raise ConfigurationError(f"{str(file)!r} can't be read: {exc.strerror}", field="--examples") from exc
     except msgspec.DecodeError:
         raise ConfigurationError(
-            f'{str(file)!r} is no example; it must be {{"features": [numbers], "label": "class"}}', field="--examples"
+            f'{str(file)!r} is not an example; it must be {{"features": [numbers], "label": "class"}}',
+            field="--examples",
         ) from None
 
 

@@ -18,7 +18,7 @@ HELP = """Show how many peers this machine can run.
 Each peer counts as one process. Memory and processes are those that are free now on this machine, or in the container
 or control group (version 1 or 2) of this process. Cores set no limit: with more peers a round only takes longer.
 
-With an invitation it tests the clock and the connections to learner and relays instead. This commits to nothing.
+With an invitation it tests the clock and the connections to learner and relays instead. This does not join the study.
 
 Example:
 
@@ -32,14 +32,14 @@ NOT_ENOUGH = 1
 
 
 def command(
-    peers: Annotated[int | None, typer.Option(metavar="N", help="Check whether so many can run.", min=1)] = None,
+    peers: Annotated[int | None, typer.Option(metavar="N", help="Check whether N peers can run.", min=1)] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print everything as one JSON object.")] = False,
     file: Annotated[str | None, typer.Argument(metavar="[INVITATION]", help="File that `invite` wrote.")] = None,
     state: Annotated[
         str | None, typer.Option(metavar="DIR", help="State of `join`: also list the codes of the sites that it knows.")
     ] = None,
 ) -> int:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp doctor``, which ``HELP`` describes."""
     if file is not None:
         return _study(file, state, as_json=as_json)
     if state is not None:

@@ -33,7 +33,7 @@ def command(
     out: Annotated[str, typer.Option(metavar="FILE", help="New file for the enrolment.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print what was signed as one JSON object.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp enrol``, which ``HELP`` describes."""
     from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.protocol import admission
@@ -56,7 +56,7 @@ def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
     """Returns the enrolment in a file, and the id of the key that signed it.
 
     Raises:
-        ConfigurationError: The file cannot be read, is no enrolment, or is that of another peer.
+        ConfigurationError: The file cannot be read, is not an enrolment, or is that of another peer.
     """
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.errors import ProtocolError
@@ -71,7 +71,7 @@ def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
         signer, enrolled = admission.signer_of(enrolment, Keys(bytes(32)))  # any key can verify
     except ProtocolError as exc:
         raise ConfigurationError(
-            f"{file!r} is no enrolment; create one with `p2p-labeldp enrol`", field="--enrolment"
+            f"{file!r} is not an enrolment; create one with `p2p-labeldp enrol`", field="--enrolment"
         ) from exc
     if enrolled != expected_peer:
         raise ConfigurationError(

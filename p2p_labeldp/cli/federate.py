@@ -72,7 +72,7 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp federate``, which ``HELP`` describes."""
     from p2p_labeldp import config
 
     chosen = config.load(
@@ -92,9 +92,9 @@ def command(
             f" {engine} engine",
             err=True,
         )
-    with nullcontext(_ignore) if quiet else watching(sys.stderr, rounds=planned.rounds) as on_fact:
-        played = experiment.play(prepared, on_fact=on_fact)
-    done = experiment.conclude(prepared, played)
+    with nullcontext(_ignore) if quiet else watching(sys.stderr, rounds=planned.rounds) as on_event:
+        trained = experiment.play(prepared, on_fact=on_event)
+    done = experiment.conclude(prepared, trained)
     if as_json:
         typer.echo(f"{STUDY} (seed {seed} determines every update)", err=True)
         typer.echo(result.to_json(done))
@@ -103,7 +103,7 @@ def command(
             typer.echo(line)
 
 
-def _ignore(_fact: Event) -> None:
+def _ignore(_event: Event) -> None:
     """Nobody watches."""
 
 
@@ -116,26 +116,26 @@ def watching(file: IO[str], *, rounds: int) -> Iterator[Callable[[Event], None]]
 
         with Console(file=file, highlight=False).status("peers are starting") as status:
 
-            def update(fact: Event) -> None:
-                if isinstance(fact, Averaged):
-                    status.update(Text(_round(fact, rounds)))
+            def update(event: Event) -> None:
+                if isinstance(event, Averaged):
+                    status.update(Text(_round(event, rounds)))
 
             yield update
         return
     last = time.monotonic()
 
-    def write(fact: Event) -> None:
+    def write(event: Event) -> None:
         nonlocal last
-        if isinstance(fact, Averaged) and time.monotonic() - last >= SECONDS_BETWEEN_LINES:
+        if isinstance(event, Averaged) and time.monotonic() - last >= SECONDS_BETWEEN_LINES:
             last = time.monotonic()
-            file.write(_round(fact, rounds) + "\n")
+            file.write(_round(event, rounds) + "\n")
             file.flush()
 
     yield write
 
 
-def _round(fact: Averaged, rounds: int) -> str:
-    return f"round {fact.round + 1} of {rounds}: {fact.answers} peers answered"
+def _round(event: Averaged, rounds: int) -> str:
+    return f"round {event.round + 1} of {rounds}: {event.answers} peers answered"
 
 
 def told(done: FederatedResult, *, title: str) -> list[str]:

@@ -66,7 +66,7 @@ def command(
     encoding: data_source.Encoding = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False,
 ) -> int:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp join``, which ``HELP`` describes."""
     import asyncio
 
     from p2p_labeldp.data import user_tables
@@ -98,8 +98,10 @@ def command(
         lines.say(sentence)
 
     async def run() -> Ending:
-        with site_state.opened(directory, invited, examples) as kept, renaming_field({"address": "--listen"}):
-            return await take_part(kept, name=site, place=place, bind=bound, say=lines.say, stopped=stopping.event())
+        with site_state.opened(directory, invited, examples) as opened_state, renaming_field({"address": "--listen"}):
+            return await take_part(
+                opened_state, name=site, place=place, bind=bound, say=lines.say, stopped=stopping.event()
+            )
 
     try:
         _check_limit("--max-epsilon", max_epsilon, study.epsilon)

@@ -29,7 +29,7 @@ def command(
     file: Annotated[str, typer.Argument(metavar="FILE", help="New file for the secret.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print the id as a JSON object.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp keygen``, which ``HELP`` describes."""
     from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.network import durable_files
     from p2p_labeldp.randomness import secure
@@ -46,7 +46,7 @@ def keys_of(file: str) -> tuple[bytes, str]:
     """Returns the secret in a key file, and the id (hex) that derives from it.
 
     Raises:
-        ConfigurationError: The file cannot be read or is no key file.
+        ConfigurationError: The file cannot be read or is not a key file.
     """
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.randomness import Secret
@@ -57,8 +57,8 @@ def keys_of(file: str) -> tuple[bytes, str]:
         raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="--key") from exc
     except ValueError as exc:
         raise ConfigurationError(
-            f"{file!r} is no key file; create one with `p2p-labeldp keygen`", field="--key"
+            f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key"
         ) from exc
     if len(secret) != SECRET_BYTES:
-        raise ConfigurationError(f"{file!r} is no key file; create one with `p2p-labeldp keygen`", field="--key")
+        raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
     return secret, Keys(Secret(secret).identity()).peer_id.hex()

@@ -15,7 +15,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Look
 
-HELP = """Show how a table is read, all that is wrong with it, and the command to continue with.
+HELP = """Show how a table is read, its problems, and the command to continue with.
 
 FILE is a table with a header line and one row for each person: CSV or text, Excel, LibreOffice, Parquet, Stata, SPSS or
 SAS. It can be packed as gz or zip. It is not changed, and nothing is run. --label names the column to protect.
@@ -50,7 +50,7 @@ def command(
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the same as one JSON object.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp look``, which ``HELP`` describes."""
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.data import user_tables
     from p2p_labeldp.data.user_tables import ready_command
@@ -87,7 +87,7 @@ def command(
 
 
 def plain(file: str, found: Look, continued: str | None) -> dict[str, Any]:
-    """What the JSON object holds."""
+    """Returns the object that ``--json`` prints. ``continued`` is the suggested next command, if there is one."""
     return {
         "file": file,
         "rows": len(found.rows),
@@ -107,23 +107,26 @@ def plain(file: str, found: Look, continued: str | None) -> dict[str, Any]:
 
 
 def lines(file: str, found: Look, continued: str | None) -> list[str]:
-    """What the screen shows."""
+    """Returns the lines of text for the terminal: columns, open questions, remarks and the next step."""
     from p2p_labeldp.data.user_tables.findings import short
 
-    said = [f"{short(file, 80)}: {len(found.rows):,} rows, {len(found.columns)} columns. The file is not changed.", ""]
+    output = [
+        f"{short(file, 80)}: {len(found.rows):,} rows, {len(found.columns)} columns. The file is not changed.",
+        "",
+    ]
     shown = [(short(column.name, 30), str(column)) for column in found.columns[:MOST]]
     width = max(len(name) for name, _ in [("column", ""), *shown])
-    said += [f"{'column':{width}}  read as", *(f"{name:{width}}  {what}" for name, what in shown)]
+    output += [f"{'column':{width}}  read as", *(f"{name:{width}}  {what}" for name, what in shown)]
     if len(found.columns) > MOST:
-        said.append(f"and {len(found.columns) - MOST} more columns; --json shows all")
+        output.append(f"and {len(found.columns) - MOST} more columns; --json shows all")
     known = [finding for finding in found.findings if not finding.open]
     for title, findings in (("To settle before a run:", found.questions), ("To know:", known)):
         if findings:
-            said += ["", title, *(f"- {one.text}{SCREEN_ONLY * one.reads_labels}" for one in findings[:MOST])]
+            output += ["", title, *(f"- {one.text}{SCREEN_ONLY * one.reads_labels}" for one in findings[:MOST])]
         if len(findings) > MOST:
-            said.append(f"- and {len(findings) - MOST} more; --json shows all")
+            output.append(f"- and {len(findings) - MOST} more; --json shows all")
     sentence, next_command = next_step(file, found, continued)
-    return [*said, "", sentence, *([f"  {next_command}"] if next_command else [])]
+    return [*output, "", sentence, *([f"  {next_command}"] if next_command else [])]
 
 
 def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:
@@ -145,7 +148,7 @@ def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:
 
 
 def _write(page: str, text: str) -> None:
-    """Writes the page. Only a name of a page is taken, so that a slip does not overwrite the table."""
+    """Writes the HTML page. Its name must end in .html or .htm, so that a typing error cannot overwrite the table."""
     if not page.lower().endswith((".html", ".htm")):
         raise ConfigurationError(f"{page!r} given; a name that ends with .html is needed", field="--page")
     try:

@@ -88,7 +88,7 @@ def create(
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the round's id as a JSON object.")] = False,
 ) -> None:
-    """See ``CREATE_HELP``."""
+    """Runs ``p2p-labeldp manifest create``, which ``CREATE_HELP`` describes."""
     from p2p_labeldp import config
 
     chosen = config.load(configuration, overrides or [])
@@ -108,9 +108,9 @@ def create(
         if Path(name).exists():
             raise ConfigurationError(f"{name!r} exists already; a new file is needed", field="--out")
     prepared = experiment.prepare(chosen, engine="processes", seed=experiment.PUBLIC_SEED)
-    terms = prepared.deployed_terms
+    parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)
-    manifest = terms.manifest(round_key=Keys(secret).sealing_public, opened=time.time())
+    manifest = parameters.manifest(round_key=Keys(secret).sealing_public, opened=time.time())
     envelope = manifests.sign(manifest, keys)
     opened = manifests.open_manifest(envelope, keys=keys, learner=keys.peer_id)
     # Write the secret first: without it, the manifest's round could not decrypt any report.
@@ -125,7 +125,7 @@ def show(
     file: File,
     as_json: Annotated[bool, typer.Option("--json", help="Print it as one JSON object.")] = False,
 ) -> None:
-    """See ``SHOW_HELP``."""
+    """Runs ``p2p-labeldp manifest show``, which ``SHOW_HELP`` describes."""
     from p2p_labeldp.errors import AuthenticationFailed, RemoteProtocolError
 
     try:
@@ -160,7 +160,7 @@ def check(
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the answer as one JSON object.")] = False,
 ) -> int:
-    """See ``CHECK_HELP``."""
+    """Runs ``p2p-labeldp manifest check``, which ``CHECK_HELP`` describes."""
     from dataclasses import replace
 
     from p2p_labeldp.cli.options.peer_address import peer_id
@@ -198,19 +198,19 @@ def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[s
     from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
     from p2p_labeldp.protocol.peer.policy import disagreement
 
-    terms = opened.manifest
-    reasons = _late(terms)
-    about = disagreement(opened, policy=policy, dimension=opened.clustering.dimension, study=False)
-    if about is not None:
-        return [*reasons, about]
-    if terms.minimum_size > MAX_CLUSTER_SIZE:
-        return [*reasons, f"minimum size {terms.minimum_size}: a roster has at most {MAX_CLUSTER_SIZE} members"]
-    for size in sizes or [terms.minimum_size]:
-        if size < terms.minimum_size:
-            reasons.append(f"size {size}: the round needs at least {terms.minimum_size} members")
+    parameters = opened.manifest
+    reasons = _late(parameters)
+    objection = disagreement(opened, policy=policy, dimension=opened.clustering.dimension, study=False)
+    if objection is not None:
+        return [*reasons, objection]
+    if parameters.minimum_size > MAX_CLUSTER_SIZE:
+        return [*reasons, f"minimum size {parameters.minimum_size}: a roster has at most {MAX_CLUSTER_SIZE} members"]
+    for size in sizes or [parameters.minimum_size]:
+        if size < parameters.minimum_size:
+            reasons.append(f"size {size}: the round needs at least {parameters.minimum_size} members")
             continue
-        if (about := _against_size(opened, policy, size)) is not None:
-            reasons.append(f"size {size}: {about}")
+        if (objection := _against_size(opened, policy, size)) is not None:
+            reasons.append(f"size {size}: {objection}")
     return reasons
 
 
@@ -233,10 +233,10 @@ def _against_size(opened: OpenedManifest, policy: Policy, size: int) -> str | No
     )
 
 
-def _late(terms: Manifest) -> list[str]:
+def _late(parameters: Manifest) -> list[str]:
     import time
 
-    elapsed, last = time.time() - terms.opened, terms.newcomers_until
+    elapsed, last = time.time() - parameters.opened, parameters.newcomers_until
     if elapsed < last:
         return []
     return [f"too late: created {elapsed:.0f} s ago; peers must join within {last:.0f} s"]
@@ -249,9 +249,9 @@ def _utc(seconds: float) -> str:
 
 
 def _described(opened: OpenedManifest) -> dict[str, Any]:
-    terms = opened.manifest
-    ends, masked = terms.deadlines, {}
-    if (masking := terms.masking) is not None:
+    parameters = opened.manifest
+    ends, masked = parameters.deadlines, {}
+    if (masking := parameters.masking) is not None:
         masked = {
             "mechanism": "masked_counts",
             "colluding_share": masking.colluding_share,
@@ -260,27 +260,29 @@ def _described(opened: OpenedManifest) -> dict[str, Any]:
     return {
         "round": opened.round_id.hex(),
         "learner": opened.learner.hex(),
-        "kind": "study" if terms.study else "deployment",
-        "opened": terms.opened,
-        "classes": list(terms.classes),
+        "kind": "study" if parameters.study else "deployment",
+        "opened": parameters.opened,
+        "classes": list(parameters.classes),
         "clusters": (opened.counted or opened.clustering).count,
         "features": opened.clustering.dimension,
         **masked,
-        "target_epsilon": terms.target_epsilon,
-        "flip_probability": terms.flip_probability,
-        "tolerated_loss": terms.tolerated_loss,
-        "minimum_size": terms.minimum_size,
-        "admission": terms.admission.value,
-        "enrolment_key": None if terms.enrolment_key is None else terms.enrolment_key.hex(),
+        "target_epsilon": parameters.target_epsilon,
+        "flip_probability": parameters.flip_probability,
+        "tolerated_loss": parameters.tolerated_loss,
+        "minimum_size": parameters.minimum_size,
+        "admission": parameters.admission.value,
+        "enrolment_key": None if parameters.enrolment_key is None else parameters.enrolment_key.hex(),
         "deadlines": {"join": ends.join, "exchange": ends.exchange, "closing": ends.closing, "report": ends.report},
-        "gossip_period": terms.gossip_period,
-        "quorum": terms.quorum,
-        "round_key": terms.round_key.hex(),
+        "gossip_period": parameters.gossip_period,
+        "quorum": parameters.quorum,
+        "round_key": parameters.round_key.hex(),
     }
 
 
 def proposal_in(file: str) -> Proposal:
-    """Returns the round of a manifest. Its secret is read when the round begins, and the secret's file then deleted.
+    """Reads a manifest that ``manifest create`` wrote, for a learner that is to run its round.
+
+    When the round begins, the learner reads the round key from the file next to the manifest and deletes that file.
 
     Raises:
         ConfigurationError: The manifest cannot be read.
@@ -305,7 +307,7 @@ def _secret_in(secret_file: Path) -> bytes:
         secret = b""
     if len(secret) != ROUND_KEY_BYTES:
         raise ConfigurationError(
-            f"{str(secret_file)!r} is no round key; create a new manifest with `p2p-labeldp manifest create`",
+            f"{str(secret_file)!r} is not a round key; create a new manifest with `p2p-labeldp manifest create`",
             field="--manifest",
         )
     return secret

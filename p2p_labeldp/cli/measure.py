@@ -108,7 +108,7 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print the rows as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp measure``, which ``HELP`` describes."""
     from p2p_labeldp import config
 
     chosen = config.load(configuration, overrides or [])  # before slow imports, so that errors appear at once
@@ -144,7 +144,7 @@ def command(
 
         if not quiet:
             again = f", {', '.join(map(str, known))} measured already" if known else ""
-            _say(f"sizes: {count}, {_played(question, wanted)}{again}")
+            _say(f"sizes: {count}, {_trials_text(question, wanted)}{again}")
 
         def playing(number: int, of: int) -> None:
             if not quiet:
@@ -157,12 +157,12 @@ def command(
         typer.echo(json.dumps({"rows": [plain(row) for row in found]}, allow_nan=False))
     else:
         runs = f"{engine} engine" if mechanism is None else mechanism
-        about = f"{configuration}, {runs}, {_played(question, wanted)}, confidence {confidence:g}, seed {seed}"
+        about = f"{configuration}, {runs}, {_trials_text(question, wanted)}, confidence {confidence:g}, seed {seed}"
         typer.echo(_table(found, about))
 
 
-def _played(question: Question, sizes: Sequence[int]) -> str:
-    """Number of rounds per cluster size, as text. With peers it differs: a round has more small clusters."""
+def _trials_text(question: Question, sizes: Sequence[int]) -> str:
+    """Returns the number of trials per cluster size as text: one number, or a range if it depends on the size."""
     trials = sorted({question.trials_at(size) for size in sizes})
     return f"{trials[0]:,} trials each" if len(trials) == 1 else f"{trials[0]:,} to {trials[-1]:,} trials"
 
@@ -238,9 +238,9 @@ def _draw(rows: Sequence[Row], directory: Path) -> None:
         for row in rows
     ]
     trials = sorted({row.trials for row in rows})
-    played = f"{trials[0]:,}" if len(trials) == 1 else f"{trials[0]:,} to {trials[-1]:,}"
+    rounds = f"{trials[0]:,}" if len(trials) == 1 else f"{trials[0]:,} to {trials[-1]:,}"
     title = (
         rf"$\varepsilon$ at $\delta = 1/s^2$ against the learner: measured ({rows[0].confidence:.4g} confidence,"
-        f" {played} rounds) and exact"
+        f" {rounds} rounds) and exact"
     )
     plots.save(plots.bands_against_size(bands, title=title), directory / "measure")

@@ -116,14 +116,14 @@ def command(
         float | None,
         typer.Option(
             metavar="E",
-            help="Allow masked sums beside other releases of the label, up to this epsilon in all.",
+            help="Allow masked sums in addition to other releases of the label, up to this total epsilon.",
         ),
     ] = None,
     exit_status: Annotated[
         bool, typer.Option("--exit-status", help="Without a report, exit with a status as `join` does instead of 0.")
     ] = False,
 ) -> int:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp peer``, which ``HELP`` describes."""
     import time
     from dataclasses import replace
 
@@ -141,7 +141,7 @@ def command(
     if label_budget is not None:
         check_number(label_budget, "--label-budget", above=0)
     label_space = label_space_of(classes)
-    held = read_example(example, label_space, label_id=label_id)
+    own_example = read_example(example, label_space, label_id=label_id)
     policy = policy_of(
         max_epsilon=max_epsilon,
         max_local_epsilon=max_local_epsilon,
@@ -153,15 +153,15 @@ def command(
     host, port = parse_place(listen, field="--listen")
     place = None if operator is None else parse_place(operator, field="--operator")
     tls = tls_of(tls_certificate, tls_key, tls_authority)
-    coins = Secret(keys_of(key)[0])
-    keys = Keys(coins.identity())
-    vouched = b""
+    randomness = Secret(keys_of(key)[0])
+    keys = Keys(randomness.identity())
+    signed_enrolment = b""
     if enrolment is not None:
-        vouched, signer = read_enrolment(enrolment, expected_peer=keys.peer_id)
+        signed_enrolment, signer = read_enrolment(enrolment, expected_peer=keys.peer_id)
         policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
     expected = address_of(learner, "--learner")
     contacts = tuple(address_of(text, "--contact") for text in contact or [])
-    kept = store.open_beside(
+    state_store = store.open_beside(
         Path(key),
         peer_id=keys.peer_id.hex(),
         state=None if state is None else Path(state),
@@ -171,8 +171,8 @@ def command(
     )
     party = PeerSetup(
         keys=keys,
-        coins=coins,
-        example=held,
+        coins=randomness,
+        example=own_example,
         label_space=label_space,
         host=host,
         port=port,
@@ -180,8 +180,8 @@ def command(
         contacts=contacts,
         sequence=time.time_ns() // 1_000_000,  # only has to grow with every start
         policy=policy,
-        store=kept,
-        enrolment=vouched,
+        store=state_store,
+        enrolment=signed_enrolment,
         bind=bind_of(bind),
     )
     lines = JsonLines()
@@ -189,7 +189,7 @@ def command(
         lines.attach()
     elif not quiet:
         typer.echo(f"this peer is {keys.peer_id.hex()}@{listen}", err=True)
-    tell = lines.hear if log_json else _say_nothing if quiet else _say
+    on_event = lines.hear if log_json else _say_nothing if quiet else _say
     ends: list[Ended] = []
 
     def outcome(ended: Ended) -> None:
@@ -198,10 +198,10 @@ def command(
 
     try:
         with Stopping() as stopping:
-            take_part([party], tell=tell, ended=outcome, stopping=stopping, operator=place, tls=tls)
-        spent = bool(kept.ledger().rounds(label_id))
+            take_part([party], tell=on_event, ended=outcome, stopping=stopping, operator=place, tls=tls)
+        spent = bool(state_store.ledger().rounds(label_id))
     finally:
-        kept.close()
+        state_store.close()
     status, line = peer_ending.of(ends[0] if ends else None, spent=spent, stopped=stopping.asked)
     if status and not (quiet or log_json):
         typer.echo(line, err=True)
@@ -234,11 +234,11 @@ def take_part(
 
     missing = {party.name for party in parties}
 
-    def sink(fact: Event) -> None:
-        tell(fact)
-        if isinstance(fact, Ended) and fact.peer in missing:
-            missing.remove(fact.peer)
-            ended(fact)
+    def sink(event: Event) -> None:
+        tell(event)
+        if isinstance(event, Ended) and event.peer in missing:
+            missing.remove(event.peer)
+            ended(event)
 
     async def run() -> None:
         async with operating(operator, sink) as (watcher, heard):
@@ -255,38 +255,38 @@ def tell_outcome(outcome: Ended, *, as_json: bool) -> None:
     print(json.dumps(fields) if as_json else _sentence(outcome), flush=True)
 
 
-def _say(fact: Event) -> None:
-    if line := _progress(fact):
+def _say(event: Event) -> None:
+    if line := _progress(event):
         print(line, file=sys.stderr, flush=True)
 
 
-def _say_nothing(_fact: Event) -> None:
+def _say_nothing(_event: Event) -> None:
     pass
 
 
-def _progress(fact: Event) -> str:
+def _progress(event: Event) -> str:
     from p2p_labeldp import events
 
-    match fact:
+    match event:
         case events.Joined():
-            text = f"joined cluster {fact.cluster}"
+            text = f"joined cluster {event.cluster}"
         case events.Gathered():
-            text = f"{fact.records} members known"
+            text = f"{event.records} members known"
         case events.Committed():
-            text = f"accepted the roster: {fact.size} members"
+            text = f"accepted the roster: {event.size} members"
         case events.Asked():
             text = "requested a member's flipped label"
         case events.Held():
             text = "received the encrypted answer"
         case events.Ready():
-            text = "ready, with an answer" if fact.holding else "ready, without an answer"
+            text = "ready, with an answer" if event.holding else "ready, without an answer"
         case events.Reported():
             text = "reported"
         case events.Rejected():
-            text = f"refused: {fact.about}"
+            text = f"refused: {event.about}"
         case _:
             return ""
-    return f"{fact.at:6.1f} s  {text}"
+    return f"{event.at:6.1f} s  {text}"
 
 
 def _sentence(ended: Ended) -> str:
@@ -326,7 +326,7 @@ def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Exampl
         raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="EXAMPLE") from exc
     except (ValueError, RecursionError) as exc:  # msgspec's errors are ValueErrors
         raise ConfigurationError(
-            f'{file!r} is no example; it must be {{"features": [numbers], "label": "class"}}', field="EXAMPLE"
+            f'{file!r} is not an example; it must be {{"features": [numbers], "label": "class"}}', field="EXAMPLE"
         ) from exc
     if content.label not in label_space.classes:
         raise ConfigurationError(f"the label in {file!r} is none of {', '.join(label_space.classes)}", field="EXAMPLE")

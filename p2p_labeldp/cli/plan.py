@@ -48,7 +48,7 @@ def command(
     classes: Annotated[int, typer.Option(metavar="K", help="Number of classes.")] = 2,
     as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp plan``, which ``HELP`` describes."""
     if (cluster_size is None) == (flip is None):
         raise ConfigurationError("give either --cluster-size or --flip")
     with refusing():

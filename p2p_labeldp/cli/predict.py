@@ -23,8 +23,8 @@ DIR is the directory that `run TABLE --label COLUMN --out DIR` wrote. FILE is a 
 needs the columns that the model uses, in any order, and no label. Its texts are read as those of the first table were.
 
 The output is the same table with further columns: the predicted class, and a score for each class, from 0 to 1. Sort by
-a score to see the likeliest rows first. A score is no probability, because the model learned from flipped labels. Rows
-that cannot be read have no prediction, and a message names their lines.
+a score to see the likeliest rows first. A score is not a probability, because the model learned from flipped labels.
+Rows that cannot be read have no prediction, and a message names their lines.
 
 Examples:
 
@@ -45,7 +45,7 @@ def command(
     decimal: data_source.Decimal = None,
     encoding: data_source.Encoding = None,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp predict``, which ``HELP`` describes."""
     from p2p_labeldp.cli.output import new_file, progress
     from p2p_labeldp.data import user_tables
     from p2p_labeldp.results import saved_model
@@ -65,7 +65,7 @@ def command(
     if out is None:
         typer.echo(text, nl=False)  # writes UTF-8 where the locale is ASCII
     else:
-        # Excel takes a file without this mark for one in an old encoding.
+        # Without the byte order mark, Excel reads the file in a legacy encoding.
         new_file.write(out, text.encode("utf-8" if text.isascii() else "utf-8-sig"), mode=0o666, field="--out")
     for problem in found.problems:
         typer.echo(f"not scored: {problem}", err=True)
@@ -96,7 +96,7 @@ def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
 
 
 def worth(directory: str) -> list[str]:
-    """Returns the verdict on a model that is of little use, and nothing about a useful one."""
+    """Returns a warning if the saved run judged its model to be of little or no use, otherwise an empty list."""
     from p2p_labeldp.results import result
     from p2p_labeldp.results.verdict import Usefulness
 

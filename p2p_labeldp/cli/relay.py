@@ -32,7 +32,7 @@ def command(
     tls_certificate: TlsCertificate = None,
     tls_key: TlsKey = None,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp relay``, which ``HELP`` describes."""
     from p2p_labeldp.network import event_loop
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.sites import invitation

@@ -44,7 +44,7 @@ def command(
     log_json: LogJson = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp shard``, which ``HELP`` describes."""
     from functools import partial
 
     from p2p_labeldp.cli.peer import take_part, tell_outcome
@@ -69,7 +69,7 @@ def command(
         with Stopping() as stopping:
             take_part(
                 parties,
-                tell=lines.hear if log_json else lambda _fact: None,
+                tell=lines.hear if log_json else lambda _event: None,
                 ended=partial(tell_outcome, as_json=as_json),
                 stopping=stopping,
                 operator=place,
@@ -105,8 +105,8 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pe
     if member.example.label not in label_space.classes:
         raise ConfigurationError(f"the label of a peer is none of {', '.join(label_space.classes)}", field="FILE")
     host, port = parse_place(f"{shard.host}:{member.port}", field="FILE")
-    coins = Secret(_secret(member.key))
-    keys = Keys(coins.identity())
+    randomness = Secret(_secret(member.key))
+    keys = Keys(randomness.identity())
     name = keys.peer_id.hex()
     try:
         state.mkdir(parents=True, exist_ok=True)
@@ -114,7 +114,7 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pe
         raise ConfigurationError(f"{str(state)!r} can't be written to: {exc.strerror}", field="--state") from exc
     return PeerSetup(
         keys=keys,
-        coins=coins,
+        coins=randomness,
         example=Example(
             features=tuple(member.example.features),
             label=label_space.classes.index(member.example.label),

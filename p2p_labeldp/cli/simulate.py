@@ -57,7 +57,7 @@ def command(
         bool, typer.Option("--early-endings", help="End each phase when all peers are done.")
     ] = False,
 ) -> int:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp simulate``, which ``HELP`` describes."""
     if not 1 <= scenarios <= MAX_SCENARIOS:
         raise ConfigurationError(f"{scenarios} given; 1 to {MAX_SCENARIOS} are possible", field="--scenarios")
     from p2p_labeldp.engines.fault_simulation import presets
@@ -82,7 +82,7 @@ def _one(seed: int, faults: str, kind: Kind, only: str | None, as_json: bool) ->
 
     drawn = search.draw(seed, faults, **kind)
     if only is not None:
-        drawn = search.only(drawn, _places(only))
+        drawn = search.only(drawn, _indices(only))
     verdict = search.play(drawn)
     failure = search.failure(drawn, verdict) if verdict.broken else None
     if as_json:
@@ -90,21 +90,21 @@ def _one(seed: int, faults: str, kind: Kind, only: str | None, as_json: bool) ->
         del record["shifts"]
         typer.echo(msgspec.json.encode(record).decode())
     else:
-        for line in _told(verdict, failure):
+        for line in _lines(verdict, failure):
             typer.echo(line)
     return BROKEN if verdict.broken else 0
 
 
-def _places(text: str) -> list[int]:
+def _indices(text: str) -> list[int]:
     try:
         return [int(part) for part in text.split(",") if part.strip()]
     except ValueError:
         raise ConfigurationError(f"{text!r} given; numbers separated by commas are needed", field="--only") from None
 
 
-def _told(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
+def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
     lines = [
-        f"seed        {verdict.seed}: {verdict.peers} peers in {verdict.clusters} clusters",
+        f"seed        {verdict.seed}: {verdict.peers} peers in {verdict.clusters} cluster{'s' * (verdict.clusters != 1)}",
         f"trace       {verdict.trace_hash}",
         f"messages    {verdict.messages:,}",
         *(f"fault {i:<5} {fault}" for i, fault in enumerate(verdict.faults)),

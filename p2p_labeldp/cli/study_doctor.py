@@ -1,4 +1,4 @@
-"""``doctor INVITATION``: tests the connections that a site needs, and commits it to nothing."""
+"""``doctor INVITATION``: tests the connections that a site needs, without applying to the study."""
 
 from __future__ import annotations
 
@@ -36,5 +36,5 @@ async def checks(invited: Invitation) -> list[tuple[str, bool, str]]:
 
 
 def admitted(sites: SiteList) -> list[tuple[str, bool, str]]:
-    """Returns the sites of a list with their codes. Only a call to a site shows that its entry is really its own."""
+    """Lists the admitted sites with their codes, so that the user can confirm each code with that site by telephone."""
     return [("admitted", True, f"{codes.code_of(signed)}  {name}") for name, signed in sites.applications.items()]

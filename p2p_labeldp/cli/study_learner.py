@@ -34,10 +34,10 @@ def run(
             await learner.server.close()
 
     def save(last: LearnerRound, directory: RunDirectory) -> Ending:
-        collected, facts = last.close()
+        collected, events = last.close()
         if not collected.reports:
             return Ending(Exit.SPENT, "no result: a round began, and no site sent a report")
-        done = result.run_of(invited, collected, facts, keys, learner.server.traffic)
+        done = result.run_of(invited, collected, events, keys, learner.server.traffic)
         keep(done, directory)
         learner.progress.change(saved_in=str(Path(out).absolute()))
         store.forget()

@@ -41,7 +41,7 @@ def command(
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the checks as one JSON object.")] = False,
 ) -> int:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp verify``, which ``HELP`` describes."""
     from p2p_labeldp.cli.options.peer_address import peer_id
     from p2p_labeldp.network import store
     from p2p_labeldp.results import statement

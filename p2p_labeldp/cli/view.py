@@ -30,10 +30,10 @@ def command(
         typer.Option("--as", metavar="learner|mates:3,17|learner+mates:3,17|observer", help="The adversary."),
     ],
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp view``, which ``HELP`` describes."""
     from p2p_labeldp.reports import adversary_view
 
     who = adversary_view.parse_adversary(party)
-    facts, features = adversary_view.read_run(run)
-    for line in adversary_view.view(facts, who, features=features):
+    events, features = adversary_view.read_run(run)
+    for line in adversary_view.view(events, who, features=features):
         sys.stdout.write(json.dumps(line, allow_nan=False) + "\n")

@@ -160,7 +160,7 @@ def fields(section: type[Section]) -> dict[str, Field]:
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A group of fields. ``PATH`` is where it stands in the file."""
+    """Base class of configuration sections. ``PATH`` is the section's dotted name in the TOML file."""
 
     PATH: ClassVar[str] = ""
 

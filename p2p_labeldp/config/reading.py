@@ -35,7 +35,7 @@ def load(name_or_path: str | Path, overrides: Sequence[str] = ()) -> Config:
             value. Setting a flip probability removes the target epsilon, and the other way round.
 
     Raises:
-        ConfigurationError: The file does not exist or is no TOML, a key is unknown, or a value is not allowed.
+        ConfigurationError: The file does not exist or is not valid TOML, a key is unknown, or a value is not allowed.
     """
     path = locate(name_or_path)
     try:
@@ -44,7 +44,7 @@ def load(name_or_path: str | Path, overrides: Sequence[str] = ()) -> Config:
         reason = exc.strerror if isinstance(exc, OSError) and exc.strerror else "no UTF-8 text"
         raise ConfigurationError(f"{str(path)!r} can't be read: {reason}", field="configuration") from exc
     except (ValueError, RecursionError) as exc:  # as in _literal
-        raise ConfigurationError(f"{str(path)!r} is no TOML: {exc}", field="configuration") from exc
+        raise ConfigurationError(f"{str(path)!r} is not valid TOML: {exc}", field="configuration") from exc
     return from_mapping(raw, overrides)
 
 
@@ -76,7 +76,7 @@ default, so that a configuration without them keeps its hash."""
 
 
 def written(section: Section) -> dict[str, Any]:
-    """Returns a section as files have it: with all defaults, except those of ``ADDED_KEYS``."""
+    """Returns a section's values as they are saved. Keys of ``ADDED_KEYS`` are left out if they have their default."""
     added = ADDED_KEYS.get(section.PATH, {})
     values: dict[str, Any] = msgspec.json.decode(msgspec.json.encode(section))  # lists, as the defaults have them
     return {key: value for key, value in values.items() if key not in added or value != added[key]}

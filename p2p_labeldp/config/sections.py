@@ -36,17 +36,17 @@ class Data(Section, frozen=True, kw_only=True):
     """The user's table: a text file with a header line, relative to the working directory. Excludes ``name``."""
 
     label: Annotated[str | None, Text()] = None
-    """Column of that table with the labels, which are protected. Required with ``csv``."""
+    """Column of the user's table with the labels, which are protected. Required with ``csv``."""
 
     classes: Annotated[tuple[str, ...] | None, Texts()] = None
-    """Classes of that column, in order. Spellings that differ only in case or spaces are the same class. Default: the
-    values in the column, which makes public that they occur."""
+    """Classes of the label column, in order. Spellings that differ only in case or spaces are the same class. Default:
+    the values in the column, which makes public that they occur."""
 
     leave_out: Annotated[tuple[str, ...], Texts()] = ()
-    """Columns of that table that are not features. Default: those that cannot be features; a note names each one."""
+    """Columns of the table to leave out. Default: those that cannot be features; a note names each one."""
 
     keep: Annotated[tuple[str, ...], Texts()] = ()
-    """Columns of that table that are features although they look like identifiers. Default: none."""
+    """Columns of the table that are features although they look like identifiers. Default: none."""
 
     separator: Annotated[str | None, OneOf((",", ";", "\t", "|"))] = None
     """Separator between the table's fields. Default: detected."""
@@ -58,11 +58,11 @@ class Data(Section, frozen=True, kw_only=True):
     """Encoding of the table, by a name that Python knows. Default: detected."""
 
     read: Annotated[tuple[str, ...], Texts()] = ()
-    """How texts or columns of that table are read: ``COLUMN:TEXT=READING``, ``COLUMN:TEXT=`` for a missing value,
+    """How texts or columns of the table are read: ``COLUMN:TEXT=READING``, ``COLUMN:TEXT=`` for a missing value,
     ``COLUMN:number`` or ``COLUMN:category``. Default: detected."""
 
     sheet: Annotated[str | None, Text()] = None
-    """Sheet of that workbook, or file in that archive. Default: the only one that holds a table."""
+    """Name of the sheet if ``csv`` is a workbook, or of the file if it is an archive. Default: the only table in it."""
 
     peers: Annotated[int | None, Whole(at_least=2)] = None
     """Number of peers, with one training example each, at least 2. Default: all training rows. Use fewer for quick
@@ -135,12 +135,18 @@ class Mechanism(Section, frozen=True, kw_only=True):
     PATH: ClassVar[str] = "mechanism"
 
     kind: Annotated[MechanismKind, OneOf(typing.get_args(MechanismKind))] = "resampling"
-    """``resampling``: peers flip their labels and report each other's, as ``exchange.kind`` says (Algorithm 2 of the
-    paper). ``masked_counts``: each cluster gives away only noisy numbers of members by class, which nobody can see
-    without the noise. The others run only on the population engine. ``masked_feature_sums``: the same for the sum of
-    the features of each class. ``uniform_rr``: each label is randomized on its own. ``cluster_rr``: a trusted curator
-    redraws labels from noisy distributions of their clusters (Algorithm 1). ``none``: labels stay unchanged; for a
-    user's table, this needs a seed. Default ``resampling``."""
+    """Mechanism that protects the labels. Default ``resampling``.
+
+    - ``resampling``: peers flip their labels and report each other's, as ``exchange.kind`` says (Algorithm 2)
+    - ``masked_counts``: each cluster reveals only a noisy count of each class; no party sees the exact counts
+
+    The others run only on the population engine:
+
+    - ``masked_feature_sums``: the peers reveal only a noisy sum of the features of each class
+    - ``uniform_rr``: each label is randomized on its own
+    - ``cluster_rr``: a trusted curator redraws labels from noisy distributions of their clusters (Algorithm 1)
+    - ``none``: labels stay unchanged; for a user's table, this needs a seed
+    """
 
     flip_probability: Annotated[float | None, Real(at_least=0, below=1)] = None
     """Probability that a peer flips its label, 0 to (K-1)/K with K classes, the same in every cluster. 0 gives no
@@ -162,8 +168,8 @@ class Mechanism(Section, frozen=True, kw_only=True):
     below 1. Default 0.05. A larger share needs more noise."""
 
     one_group: Annotated[bool | None, Truth()] = None
-    """For ``masked_counts``: whether all clusters form one group, whose members make noise for each other. Malicious
-    peers can choose their cluster, so with small groups they may be nearly all others of one. Default: up to 512
+    """For ``masked_counts``: whether all peers form one group that shares the noise, instead of one group per cluster.
+    Malicious peers can choose their cluster, so they could nearly fill a small one. Default: true for up to 512
     peers."""
 
     floor: Annotated[float, Real(above=0, at_most=0.5)] = 0.01

@@ -19,7 +19,7 @@ class Updates(Section, frozen=True, kw_only=True):
     PATH: ClassVar[str] = "updates"
 
     model: Annotated[str, Text()] = "logistic_regression"
-    """Model to train, one of ``p2p_labeldp.updates.learning.models``. Default ``logistic_regression``."""
+    """Model to train, one of ``p2p_labeldp.updates.models.regression``. Default ``logistic_regression``."""
 
     sampling_rate: Annotated[float, Real(above=0, at_most=1)] = 0.1
     """q, the probability that a peer takes part in a round, above 0 and at most 1. Default 0.1. Smaller rates need less
@@ -48,7 +48,7 @@ class Updates(Section, frozen=True, kw_only=True):
     """Number of gradient steps that a peer takes on its own rows, at least 1. Default 1: the update is the gradient."""
 
     local_rate: Annotated[float, Real(above=0, at_most=1e100)] = 0.1
-    """Step size of these steps, above 0. It has no effect with a single step. Default 0.1."""
+    """Step size of a peer's local gradient steps, above 0. It has no effect with a single step. Default 0.1."""
 
     learning_rate: Annotated[float, Real(above=0, at_most=1e100)] = 0.5
     """Step size of the learner along the noisy average, above 0. Default 0.5."""

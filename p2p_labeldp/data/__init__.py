@@ -1,3 +1,3 @@
-"""Data sets, own tables, clustering, and the initial peer graph."""
+"""Data sets, users' tables, clustering, and the initial peer graph."""
 
 from __future__ import annotations

@@ -51,7 +51,7 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
 
     Raises:
         ConfigurationError: The kind is unknown, the size or degree is out of range, the graph is not connected, or the
-            file is no edge list.
+            file is not an edge list.
     """
     if kind not in KINDS:
         raise ConfigurationError(f"{kind!r} given; one of {', '.join(KINDS)} is allowed", field="topology.kind")
@@ -119,13 +119,12 @@ def _seeds(size: int, degree: int, source: random.Random) -> list[list[int]]:
     """Returns the graph in which each peer knows some seeds. The seeds know each other in a ring, so all are
     connected."""
     count = min(size, max(_SEEDS, degree + 1))
-    told = min(degree, count - 1)
-    seeds = [
-        step * size // count for step in range(count)
-    ]  # evenly spread, so that each process that holds a range of peers has some
-    graph = [sorted(source.sample(seeds, told)) for _ in range(size)]
+    contacts = min(degree, count - 1)
+    # Evenly spread, so that each process that holds a range of peers has some seeds.
+    seeds = [step * size // count for step in range(count)]
+    graph = [sorted(source.sample(seeds, contacts)) for _ in range(size)]
     for step, seed in enumerate(seeds):
-        graph[seed] = sorted(seeds[(step + 1 + i) % count] for i in range(told))
+        graph[seed] = sorted(seeds[(step + 1 + i) % count] for i in range(contacts))
     return graph
 
 

@@ -17,7 +17,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 PEERS, LEARNER = "p2p-peers", "p2p-learner"
 RESTARTS = 1_000_000  # Kubernetes counts those of all pods together, and by default ends the whole Job after 6
-USER = 10_001  # of the image
+USER = 10_001  # uid in the container image
 _HEALTH = (
     "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
     " raise SystemExit(c.getresponse().status != 200)"
@@ -150,7 +150,7 @@ def _secret(name: str, key: str, text: str) -> dict[str, Any]:
 
 
 def _keep_state(job: dict[str, Any], access: str, storage_class: str | None) -> dict[str, Any]:
-    """Moves the state of a Job into a volume claim, and returns the claim. Then a new pod can do each restart."""
+    """Moves a Job's state into a volume claim, so that a new pod can resume it. Returns the claim."""
     name, pod = job["metadata"]["name"], job["spec"]["template"]["spec"]
     pod["volumes"][0] = {"name": "state", "persistentVolumeClaim": {"claimName": name}}
     pod["restartPolicy"] = "Never"  # a podFailurePolicy requires it

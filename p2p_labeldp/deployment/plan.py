@@ -159,18 +159,19 @@ def make(
     if chosen.policy.enrolment_key is not None:
         raise ConfigurationError("given, but deployed peers have no enrolments", field="policy.enrolment_key")
     prepared = experiment.prepare(chosen, engine="processes", seed=experiment.PUBLIC_SEED)
-    study, terms = prepared.study, prepared.study.terms
+    study, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())
-    if least < terms.minimum_size:
+    if least < parameters.minimum_size:
         raise ConfigurationError(
-            f"{peers} given; a cluster would have {least} members, and {terms.minimum_size} are needed", field="--peers"
+            f"{peers} given; a cluster would have {least} members, and {parameters.minimum_size} are needed",
+            field="--peers",
         )
     if examples is None:
         examples = [
-            ShardContent(features=row.tolist(), label=terms.classes[int(label)])
+            ShardContent(features=row.tolist(), label=parameters.classes[int(label)])
             for row, label in zip(study.features, study.labels, strict=True)
         ]
-    _check_examples(examples, classes=terms.classes, dimension=study.features.shape[1])
+    _check_examples(examples, classes=parameters.classes, dimension=study.features.shape[1])
     given = chosen.exchange.deadlines.join
     join = prepared.pace.join + START_SECONDS * len(hosts) / max(cores, 1.0) if given is None else given
     learner_key = secure().to_hex()
@@ -194,7 +195,7 @@ def make(
     shards = tuple(
         Shard(
             learner=str(at_learner),
-            classes=list(terms.classes),
+            classes=list(parameters.classes),
             host=host,
             limits=limits,
             peers=[member(i) for i in range(peers) if places[i][0] == shard],

@@ -10,7 +10,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """ShardLimits of each peer, as in the options of ``peer``."""
+    """Privacy limits of each peer of a shard. The fields match the options of ``peer``."""
 
     max_epsilon: float | None = None
     max_local_epsilon: float | None = None
@@ -37,7 +37,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
 
 
 class Shard(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Content of the file."""
+    """Settings of one container of peers: the learner's address, the classes, its host name, its peers and limits."""
 
     learner: str
     classes: list[str]
@@ -50,7 +50,7 @@ def read(file: str) -> Shard:
     """Reads a shard from a file.
 
     Raises:
-        ConfigurationError: The file cannot be read or is no shard. The message never quotes its secrets.
+        ConfigurationError: The file cannot be read or is not a shard. The message never quotes its secrets.
     """
     try:
         shard = msgspec.json.decode(Path(file).read_bytes(), type=Shard)

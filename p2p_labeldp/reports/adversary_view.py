@@ -37,7 +37,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from p2p_labeldp import events as fact_types
+from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import (
     Accepted,
@@ -99,7 +99,7 @@ def parse_adversary(text: str) -> Adversary:
             for name in names.split(","):
                 if not name or not name.isascii() or not name.isalnum():
                     raise ConfigurationError(f"{text!r} given; {PARTIES} is possible", field="--as")
-                mates.add(int(name) if name.isdecimal() and len(name) < 2 * fact_types.SHORT_ID else name.lower())
+                mates.add(int(name) if name.isdecimal() and len(name) < 2 * events.SHORT_ID else name.lower())
         else:
             raise ConfigurationError(f"{text!r} given; {PARTIES} is possible", field="--as")
     return Adversary(learner=learner, mates=frozenset(mates), observer=observer)
@@ -116,13 +116,13 @@ def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float
     path = Path(directory)
     try:
         with (path / "facts.jsonl").open("rb") as lines:
-            facts: list[Event] = [fact_types.decode(line) for line in lines]
+            facts: list[Event] = [events.decode(line) for line in lines]
         with (path / "noisy.csv").open(newline="", encoding="utf-8") as file:
             rows = list(csv.reader(file))[1:]
-        accepted = sorted((fact for fact in facts if isinstance(fact, Accepted)), key=lambda fact: fact.peer)
-        same = [(str(fact.cluster), str(fact.label)) for fact in accepted] == [(row[-2], row[-1]) for row in rows]
+        accepted = sorted((event for event in facts if isinstance(event, Accepted)), key=lambda event: event.peer)
+        same = [(str(event.cluster), str(event.label)) for event in accepted] == [(row[-2], row[-1]) for row in rows]
         features = {
-            fact.peer: tuple(float(value) for value in row[:-2]) for fact, row in zip(accepted, rows, strict=same)
+            event.peer: tuple(float(value) for value in row[:-2]) for event, row in zip(accepted, rows, strict=same)
         }
     except OSError as exc:
         raise ConfigurationError(
@@ -191,15 +191,15 @@ def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple
             requested a label from whom.
     """
     run = _Run()
-    for fact in facts:
-        run.take(fact)
-    strangers = sorted(map(str, party.mates - run.peers))
-    if strangers and not run.peers:
+    for event in facts:
+        run.take(event)
+    unknown = sorted(map(str, party.mates - run.peers))
+    if unknown and not run.peers:
         raise ConfigurationError(
             "this run has no events of members, only those of a deployed learner; use --as learner", field="--as"
         )
-    if strangers:
-        raise ConfigurationError(f"the run has no peers {', '.join(strangers)}", field="--as")
+    if unknown:
+        raise ConfigurationError(f"the run has no peers {', '.join(unknown)}", field="--as")
     if party.observer and not run.exchanges:
         raise ConfigurationError("this run had no network; use the engine virtual or processes", field="--as")
     if (party.mates or party.observer) and run.held and not run.mate and not run.masked:
@@ -213,41 +213,41 @@ def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple
 
 def _exchanges(run: _Run, party: Adversary) -> Iterator[Line]:
     own = party.mates | ({LEARNER} if party.learner else set())
-    for fact in run.exchanges:
-        ends = {fact.peer, run.name_of(fact.to)}
-        line = {"saw": "exchange", "at": fact.at, "peer": fact.peer, "to": run.name_of(fact.to)}
-        sizes = {"sent": fact.sent, "received": fact.received}
+    for event in run.exchanges:
+        ends = {event.peer, run.name_of(event.to)}
+        line = {"saw": "exchange", "at": event.at, "peer": event.peer, "to": run.name_of(event.to)}
+        sizes = {"sent": event.sent, "received": event.received}
         if own & ends:
-            yield {**line, "about": fact.about, **sizes}
+            yield {**line, "about": event.about, **sizes}
         elif party.observer and len(ends) == 2:
             yield {**line, **sizes}
 
 
-def _rosters(facts: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
+def _rosters(events: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
     """Yields rosters. A member has seen the roster that it accepted."""
-    seen = {run.cluster[mate] for mate in party.mates if mate in run.cluster}
-    for fact in {fact.cluster: fact for fact in facts if isinstance(fact, Signed)}.values():
-        if party.learner or fact.cluster in seen:
+    seen = {run.cluster[member] for member in party.mates if member in run.cluster}
+    for event in {event.cluster: event for event in events if isinstance(event, Signed)}.values():
+        if party.learner or event.cluster in seen:
             yield {
                 "saw": "roster",
-                "at": fact.at,
-                "cluster": fact.cluster,
-                "size": fact.size,
-                "flip_probability": fact.flip_probability if fact.delta else None,  # a masked sum has none
-                "delta": fact.delta,
-                "holding_minimum": fact.holding_minimum,
-                "members": list(run.members[fact.cluster]),
+                "at": event.at,
+                "cluster": event.cluster,
+                "size": event.size,
+                "flip_probability": event.flip_probability if event.delta else None,  # a masked sum has none
+                "delta": event.delta,
+                "holding_minimum": event.holding_minimum,
+                "members": list(run.members[event.cluster]),
             }
 
 
 def _boxes(run: _Run, party: Adversary) -> Iterator[Line]:
     """Yields each label request and answer once, even if both members belong to the adversary."""
-    for mate in sorted(party.mates, key=str):
-        if mate in run.mate:
-            ask = run.mate[mate]
-            yield {"saw": "ask", "at": ask.at, "asker": mate, "mate": ask.mate}
-            if mate in run.held and ask.mate not in party.mates:
-                yield {"saw": "box", "at": run.held[mate], "asker": mate, "origin": ask.mate}
+    for member in sorted(party.mates, key=str):
+        if member in run.mate:
+            ask = run.mate[member]
+            yield {"saw": "ask", "at": ask.at, "asker": member, "mate": ask.mate}
+            if member in run.held and ask.mate not in party.mates:
+                yield {"saw": "box", "at": run.held[member], "asker": member, "origin": ask.mate}
     for answer in run.answers:
         if answer.peer in party.mates:
             if answer.asker not in party.mates:
@@ -256,56 +256,56 @@ def _boxes(run: _Run, party: Adversary) -> Iterator[Line]:
 
 
 def _observed(
-    facts: Iterable[Event], run: _Run, party: Adversary, features: dict[Name, tuple[float, ...]]
+    events: Iterable[Event], run: _Run, party: Adversary, features: dict[Name, tuple[float, ...]]
 ) -> Iterator[Line]:
     origins = {box["asker"]: box["origin"] for box in _boxes(run, party) if box["saw"] == "box"}
-    for fact in facts:
-        mine = fact.peer in party.mates
-        match fact:
+    for event in events:
+        mine = event.peer in party.mates
+        match event:
             case Counted() if party.learner:
                 yield {
                     "saw": "sum",
-                    "at": fact.at,
-                    "cluster": fact.cluster,
-                    "members": fact.members,
-                    "counts": fact.counts,
+                    "at": event.at,
+                    "cluster": event.cluster,
+                    "members": event.members,
+                    "counts": event.counts,
                 }
             case Accepted() if party.learner and run.masked:
                 yield {
                     "saw": "vector",
-                    "at": fact.at,
-                    "peer": fact.peer,
-                    "cluster": fact.cluster,
-                    "features": features[fact.peer],
+                    "at": event.at,
+                    "peer": event.peer,
+                    "cluster": event.cluster,
+                    "features": features[event.peer],
                 }
             case Accepted() if party.learner:
-                origin = {"origin": origins[fact.peer]} if fact.peer in origins else {}
+                origin = {"origin": origins[event.peer]} if event.peer in origins else {}
                 yield {
                     "saw": "report",
-                    "at": fact.at,
-                    "peer": fact.peer,
-                    "cluster": fact.cluster,
-                    "features": features[fact.peer],
-                    "label": fact.label,
+                    "at": event.at,
+                    "peer": event.peer,
+                    "cluster": event.cluster,
+                    "features": features[event.peer],
+                    "label": event.label,
                     **origin,
                 }
             case Tallied() if mine:
-                members = run.members[run.cluster[fact.peer]]
-                ready, holding = (_named(bits, members) for bits in (fact.ready, fact.holding))
-                yield {"saw": "tally", "at": fact.at, "mate": fact.peer, "ready": ready, "holding": holding}
+                members = run.members[run.cluster[event.peer]]
+                ready, holding = (_named(bits, members) for bits in (event.ready, event.holding))
+                yield {"saw": "tally", "at": event.at, "mate": event.peer, "ready": ready, "holding": holding}
             case Reported() if mine:
-                yield {"saw": "reported", "at": fact.at, "peer": fact.peer}
+                yield {"saw": "reported", "at": event.at, "peer": event.peer}
             case Ended() if mine:
-                reason = None if fact.reason is None else fact.reason.value
+                reason = None if event.reason is None else event.reason.value
                 yield {
                     "saw": "ended",
-                    "at": fact.at,
-                    "peer": fact.peer,
-                    "outcome": fact.outcome.value,
+                    "at": event.at,
+                    "peer": event.peer,
+                    "outcome": event.outcome.value,
                     "reason": reason,
                 }
-            case Rejected() if mine or (party.learner and fact.peer == LEARNER):
-                yield {"saw": "refusal", "at": fact.at, "peer": fact.peer, "about": fact.about}
+            case Rejected() if mine or (party.learner and event.peer == LEARNER):
+                yield {"saw": "refusal", "at": event.at, "peer": event.peer, "about": event.about}
 
 
 def _named(bits: bytes, members: Iterable[Name]) -> list[Name]:

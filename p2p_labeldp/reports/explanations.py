@@ -57,15 +57,15 @@ WHO = {
 }
 """Name of each adversary, and what it sees, by the name of its view."""
 CENTRAL_LEARNER = "It sees the randomly changed labels and the model."
-"""What the learner sees if participants exchange no labels."""
+"""Describes the learner's view for mechanisms in which participants exchange no labels."""
 SUMMING_LEARNER = {
     "learner": "It sees noisy sums over many participants, and no single label.",
     "learner+1": "The same. The noise is sufficient even if so many participants help the learner and cheat.",
     "learner+all": "More participants help the learner. Then only the noise of the person's own program is left.",
 }
-"""What the learner sees of masked sums."""
+"""Describes the learner's view of masked sums, by adversary."""
 SHUFFLED_LEARNER = "A trusted third party mixes the labels of a cluster before the learner sees them."
-"""What the learner sees with a trusted shuffler."""
+"""Describes the learner's view with a trusted shuffler."""
 
 
 def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:

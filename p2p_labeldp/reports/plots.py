@@ -82,7 +82,7 @@ def bands_against_size(bands: Sequence[Band], *, title: str) -> Any:
 
 
 def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[float]], *, axes: Any = None) -> Any:
-    """Delta over epsilon, one line for each adversary.
+    """Plots delta against epsilon, with one line for each adversary.
 
     Args:
         epsilons: Values on the horizontal axis.

@@ -2,11 +2,14 @@
 
 - ``result``: the result and its JSON form
 - ``round_guarantees``: guarantee of each cluster, and against each adversary
-- ``central_mechanisms``: runs mechanisms that process all labels in one place
+- ``central_mechanisms``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
+- ``site_views``: guarantees of a study among sites
+- ``privacy_curves``: delta by epsilon, and epsilon by cluster size
+- ``verdict``: whether the trained model is useful
 - ``ordered_views``: guarantees against stronger and stronger adversaries, in comparable numbers
-- ``run_directory``: writes the files of a run
+- ``run_directory``, ``saved_run``: write the files of a run, and read their totals
 - ``saved_model``: the fitted model of a user's table, and scores of new rows
-- ``spreadsheet_text``: keeps users' text from being a formula
+- ``spreadsheet_text``: escapes text that a spreadsheet would run as a formula
 - ``statement``: the signed guarantee of a run, and its verification
 """
 

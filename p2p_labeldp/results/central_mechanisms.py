@@ -1,4 +1,4 @@
-"""Runs mechanisms that process all labels in one place instead of among peers, and states their guarantees.
+"""Creates the configured mechanism, if it is not resampling, and states its guarantees.
 
 ``mechanism.kind`` is ``uniform_rr`` (each label is randomized alone), ``cluster_rr`` (a curator redraws labels from
 noisy distributions of the clusters), ``masked_counts`` (members add up labels and noise under masks) or ``none``. Delta
@@ -32,7 +32,7 @@ from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 RESAMPLING = "resampling"
-"""Algorithm 2."""
+"""Name of the default mechanism, Algorithm 2 of the paper."""
 MASKED_COUNTS = "masked_counts"
 RUN_BY_PEERS = RESAMPLING, MASKED_COUNTS
 

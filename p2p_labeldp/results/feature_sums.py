@@ -1,4 +1,4 @@
-"""Plans and runs ``masked_feature_sums`` in one place, and states its guarantees."""
+"""Calibrates the mechanism ``masked_feature_sums``, and states its guarantees."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 
 def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult]:
-    """Returns the guarantees of the worst group: against the learner alone, with c members, and with all."""
+    """Returns the worst group's guarantees against the learner: alone, with the tolerated colluders, and with all."""
     if not groups:
         return []
     found = {"learner": (mechanism.epsilon, "exact: noisy counts; nobody sees a label")}
@@ -47,7 +47,7 @@ def of_rosters(mechanism: MaskedCounts, sizes: Mapping[int, int]) -> tuple[list[
 
 
 def group_of(cluster: int, groups: Collection[int]) -> int:
-    """Returns the group that counted a cluster: the one with its number, or else the one group of all peers."""
+    """Returns the id of the group that a cluster belongs to: the cluster's own id, or 0 if all peers form one group."""
     return cluster if cluster in groups else 0
 
 

@@ -36,7 +36,7 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     id: int
     """Number of the cluster."""
     size: int
-    """s, members of the roster."""
+    """Number of members in the cluster's roster, s."""
     flip_probability: float | None
     """Probability that a member's label was flipped; null if the mechanism has no single such number."""
     epsilon: float
@@ -72,7 +72,7 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     non_private: float | None
     """Accuracy of the same model trained on true labels; null in a deployment and in a run without a seed."""
     majority: float | None
-    """Accuracy of always predicting the commonest true label; null in the same cases."""
+    """Accuracy of always predicting the most frequent true label; null whenever ``non_private`` is null."""
     held_out: int | None = None
     """Number of held-out rows; missing in older results."""
 
@@ -86,7 +86,7 @@ class ReportedLabel(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """One run."""
+    """Summary of one run, as saved in ``result.json``."""
 
     peers: int
     """Number of peers."""
@@ -112,7 +112,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     versions: dict[str, str]
     """Versions of this package, Python and the libraries."""
     complete: bool = True
-    """False if the round was ended before its time; what was reported until then counts."""
+    """False if the round was stopped early. The result then covers the reports that had arrived."""
     unverified: bool = False
     """Whether the data differ from the published data set; left out if false."""
     reports: list[ReportedLabel] | None = None
@@ -164,30 +164,30 @@ class Noisy:
 def count_outcomes(facts: Iterable[Event], peers: int) -> dict[str, int]:
     """Counts the outcomes of ``peers`` peers. A peer without a known outcome counts as failed."""
     ends: dict[Name, str] = {}
-    for fact in facts:
-        if isinstance(fact, Ended):
-            ends.setdefault(fact.peer, fact.outcome.value)
+    for event in facts:
+        if isinstance(event, Ended):
+            ends.setdefault(event.peer, event.outcome.value)
     counts = Counter(ends.values())
     counts[Outcome.FAILED.value] += peers - len(ends)
     return {outcome.value: counts[outcome.value] for outcome in Outcome if counts[outcome.value]}
 
 
 def to_json(result: Result, *, indent: int | None = None) -> str:
-    """The result as a JSON object.
+    """Returns the result as a JSON object.
 
     Raises:
-        ValueError: A NaN: a number that was never computed is a defect, not a result.
+        ValueError: The result contains NaN, which indicates a bug.
     """
     return json_text.dumps(msgspec.to_builtins(result), indent=indent)
 
 
 def from_json(text: str | bytes) -> Result:
-    """The inverse of ``to_json``.
+    """Parses the JSON that ``to_json`` wrote.
 
     Raises:
-        ConfigurationError: No result.
+        ConfigurationError: The text is not a result.
     """
     try:
         return msgspec.convert(json.loads(text), Result, strict=False)  # not strict: "inf" is a number
     except (ValueError, RecursionError) as exc:  # json's and msgspec's errors are ValueErrors
-        raise ConfigurationError(f"no result of a run: {exc}", field="result.json") from exc
+        raise ConfigurationError(f"not the result of a run: {exc}", field="result.json") from exc

@@ -36,12 +36,12 @@ from p2p_labeldp.results.result import ClusterResult, ViewResult
 SEARCHED_SIZE = 100
 """Largest roster for which the epsilon of a coalition is searched (a quarter of a second)."""
 MANY = 5
-"""Rosters from which on they are calculated together."""
+"""Minimum number of rosters for which guarantees are calculated in one batch instead of one by one."""
 NOT_SEARCHED = "bound: coalition in the roster, not searched"
 TRIED_SIZE = 1000
-"""Largest roster for which a few values are tried (one or two seconds each)."""
+"""Largest roster for which the values of ``TRIED`` are tested as a coalition's epsilon (one or two seconds each)."""
 TRIED = (1.0, 1.1, 1.5)
-"""The tried values, as multiples of the epsilon against the learner alone."""
+"""Candidates for a coalition's epsilon, as multiples of the epsilon against the learner alone."""
 
 
 def of_clusters(rosters: Iterable[CollectedRoster], config: Config, num_classes: int) -> list[ClusterResult]:
@@ -79,8 +79,8 @@ def of_views(
             {_plan(roster, 2): stated.epsilon for roster, stated in zip(rosters, clusters, strict=True)}
         )
     stated = [
-        _views(roster, promised, config.exchange.kind, num_classes, with_one)
-        for roster, promised in zip(rosters, clusters, strict=True)
+        _views(roster, guaranteed, config.exchange.kind, num_classes, with_one)
+        for roster, guaranteed in zip(rosters, clusters, strict=True)
     ]
     by_view: dict[str, list[Guarantee]] = {}
     for guarantee in (guarantee for cluster in stated for guarantee in cluster):
@@ -176,7 +176,10 @@ def _with_one_member(epsilons: dict[RosterPlan, float]) -> dict[RosterPlan, Guar
 
 
 def _delta_with_one(plan: RosterPlan) -> float:
-    """The delta of ``accounting.views``: one member requests the victim's flipped label with probability 1/s."""
+    """Returns the delta against the learner with one colluding member, as in ``accounting.views``.
+
+    That member requests the victim's flipped label with probability 1/s.
+    """
     return min((1 - plan.flip_probability) / plan.size + plan.delta, math.nextafter(1.0, 0.0))
 
 
@@ -222,7 +225,7 @@ def _resampled(
 
 def _views(
     roster: CollectedRoster,
-    promised: ClusterResult,
+    guaranteed: ClusterResult,
     exchange: str,
     num_classes: int,
     with_one: dict[RosterPlan, Guarantee],
@@ -231,8 +234,8 @@ def _views(
         return _permuted_views(roster.size, roster.flip_probability, num_classes)
     plan = _plan(roster, num_classes)
     if plan in with_one:
-        return _all_views(plan, promised.epsilon, with_one[plan])
-    return _roster_views(plan, promised.epsilon)
+        return _all_views(plan, guaranteed.epsilon, with_one[plan])
+    return _roster_views(plan, guaranteed.epsilon)
 
 
 @lru_cache(maxsize=1024)
@@ -247,7 +250,7 @@ def _roster_views(plan: RosterPlan, epsilon: float) -> list[Guarantee]:
     if plan.size <= SEARCHED_SIZE:
         return roster_views(plan=plan, target_epsilon=known)
     local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
-    return _all_views(plan, epsilon, _with_one_mate(plan, epsilon, local))
+    return _all_views(plan, epsilon, _tried_with_one_member(plan, epsilon, local))
 
 
 def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Guarantee]:
@@ -258,8 +261,8 @@ def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Gu
     return [alone, with_one, everyone, mates]
 
 
-def _with_one_mate(plan: RosterPlan, alone: float, local: float) -> Guarantee:
-    """Returns the guarantee with the delta of ``accounting.views``."""
+def _tried_with_one_member(plan: RosterPlan, alone: float, local: float) -> Guarantee:
+    """Bounds epsilon against the learner with one member: the first of ``TRIED`` that holds, or the local epsilon."""
     if plan.size <= TRIED_SIZE and math.isfinite(local):
         delta = (1 - plan.flip_probability) / plan.size + plan.delta
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)

@@ -15,7 +15,7 @@ from typing import IO, Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp import events as fact_types
+from p2p_labeldp import events
 from p2p_labeldp.config import Config, canonical_json
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
@@ -24,10 +24,10 @@ from p2p_labeldp.results.result import Noisy, Result, to_json
 from p2p_labeldp.results.spreadsheet_text import as_texts
 
 CLAIM = ".running"
-"""File that a run locks in its directory, so that no second run uses it. A killed run has no lock, and its unfinished
-files may be in a directory that is claimed again."""
+"""Lock file that keeps a second run out of the directory. The lock ends with its process, so the directory of a crashed
+run can be used again."""
 _PARTIAL = ".partial"
-_ROWS = 50_000  # that are converted to text at once
+_ROWS = 50_000  # rows that are converted to text at once
 
 
 class RunDirectory:
@@ -45,9 +45,9 @@ class RunDirectory:
         config: Config,
         more: Callable[[str], Mapping[str, str | bytes]] = lambda _digest: {},
     ) -> None:
-        """Writes all files to disk, and only then gives them their names, the result last.
+        """Writes all files under temporary names and then renames them, ``result.json`` last.
 
-        So after a full disk the directory can be used again, and after this call a learner can erase its state.
+        If the disk is full, the directory can be used again. Once this returns, a learner can erase its state.
 
         Args:
             result: The result.
@@ -128,10 +128,10 @@ def _content(directory: Path) -> str | None:
         return next((name for name in names if name != CLAIM and not name.endswith(_PARTIAL)), None)
 
 
-def _lines(facts: Iterable[Event], told: Callable[[bytes], object]) -> Iterator[str]:
-    for fact in facts:
-        line = fact_types.encode(fact) + b"\n"
-        told(line)
+def _lines(facts: Iterable[Event], on_line: Callable[[bytes], object]) -> Iterator[str]:
+    for event in facts:
+        line = events.encode(event) + b"\n"
+        on_line(line)
         yield line.decode()
 
 
@@ -153,7 +153,7 @@ def _write_noisy(noisy: Noisy, file: IO[str]) -> None:
 
 
 def _numbers(column: npt.NDArray[Any]) -> list[str]:
-    """Numbers as text. Each different one is converted once, because most features have few values."""
+    """Formats a column of numbers. Each distinct value is formatted once, because most features have few values."""
     column = np.ascontiguousarray(column)
     bits, place = np.unique(column.view(np.int64), return_inverse=True)  # bits tell -0.0 from 0.0
     texts = np.array(list(map(repr, bits.view(column.dtype).tolist())), dtype=object)

@@ -30,7 +30,7 @@ COLUMNS, MODEL = "columns.json", "model.npz"
 VERSION = 1
 """Format version of the arrays in ``model.npz``. A change of their meaning needs a new one."""
 MAX_BYTES = 4 << 30
-"""Unpacked arrays. A forest of half a million rows has a tenth of it."""
+"""Maximum size of the unpacked arrays. A random forest of half a million rows needs a tenth of it."""
 _BLOCK = 10_000  # rows that are scored at once
 
 Array = npt.NDArray[Any]
@@ -53,7 +53,7 @@ class SavedModel:
     def scores(self, features: Floats) -> Floats:
         """Returns the score of each class, shape (m, K). Rows sum to 1, and the highest score is the prediction.
 
-        A score is no probability of the true class, because the model was fitted to flipped labels of other members.
+        A score is not a probability of the true class, because the model was fitted to flipped labels of other members.
 
         Args:
             features: Shape (m, d), as ``TableReading.apply`` gives them.
@@ -116,12 +116,12 @@ def load(directory: str | Path) -> SavedModel:
             f"the model in {str(directory)!r} was saved by a later version; update p2p-labeldp", field="DIR"
         )
     if not fits:
-        raise ConfigurationError(f"{COLUMNS} and {MODEL} in {str(directory)!r} are of two runs", field="DIR")
+        raise ConfigurationError(f"{COLUMNS} and {MODEL} in {str(directory)!r} belong to different runs", field="DIR")
     return SavedModel(reading=reading, arrays=arrays)
 
 
 def _numbers(fitted: Any, noisy: Noisy, scaler: Any) -> dict[str, Any]:
-    """The arrays that one kind of model needs."""
+    """Returns the arrays that one kind of model needs."""
     if hasattr(fitted, "estimators_"):
         trees = [one.tree_ for one in fitted.estimators_]
         return {
@@ -176,7 +176,7 @@ def _neighbours(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
 
 
 def _forest(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
-    """The mean of the trees' class shares in the leaf of each row."""
+    """Returns the mean of the trees' class shares in the leaf of each row."""
     rounded = rows.astype(np.float32)  # as scikit-learn compares them
     total = np.zeros((len(rows), arrays["shares"].shape[1]))
     every, first = np.arange(len(rows)), 0

@@ -19,5 +19,5 @@ def as_text(cell: str) -> str:
 
 
 def as_texts(cells: Iterable[str]) -> list[str]:
-    """``as_text`` for several cells."""
+    """Escapes each cell that a spreadsheet could take for a formula; see ``as_text``."""
     return [as_text(cell) for cell in cells]

@@ -1,4 +1,4 @@
-"""Tells whether a private model is of any use, compared with always predicting the most frequent class.
+"""Judges whether a private model is of any use, compared with always predicting the most frequent class.
 
 Only the held-out rows are counted, whose labels are not protected. The most frequent class is estimated from the noisy
 reports, so it costs no privacy.
@@ -21,7 +21,7 @@ Labels = npt.NDArray[np.integer[Any]]
 
 NORMAL = 1.96  # standard errors of a 95 % confidence interval
 SMALL_SKILL = 0.2
-"""Share of the way from guessing to a perfect model, on average over the classes. Below it, a model hardly helps."""
+"""Skill below which a model is hardly useful. Skill is balanced accuracy, scaled from 0 (guessing) to 1 (perfect)."""
 FEW_ROWS = 5  # held-out rows, below which the hits of a rare class are mostly chance
 
 
@@ -37,28 +37,28 @@ class ClassHits(msgspec.Struct, frozen=True, kw_only=True):
     """Held-out rows of one class."""
 
     label: str
-    """The class."""
+    """Name of the class."""
     rows: int
-    """Rows that have it."""
+    """Number of held-out rows of this class."""
     found: int
-    """Rows of these for which the model predicts it."""
+    """Number of held-out rows of this class that the model predicts correctly."""
 
 
 class Verdict(msgspec.Struct, frozen=True, kw_only=True):
-    """How much a private model tells."""
+    """Assessment of how useful a private model is, from its predictions for the held-out rows."""
 
     usefulness: Usefulness
     """``useful``, ``hardly useful`` or ``of no use``, at the run's epsilon."""
     sentence: str
-    """The same with its reason."""
+    """The verdict and its reason, as one sentence."""
     classes: list[ClassHits]
-    """What the model finds, by class."""
+    """Number of correct predictions for each class."""
     commonest: str
     """The most frequent class by the noisy reports: the prediction that the model is compared with."""
     interval: tuple[float, float]
     """95 % confidence interval of the accuracy."""
     advice: list[str]
-    """What would help; empty for a useful model."""
+    """Suggestions for getting a better model; empty if the model is useful."""
 
 
 def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, commonest: int, flip: float) -> Verdict:
@@ -109,18 +109,21 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
 
 
 def _rare(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
-    """Which classes have less than a tenth of an equal share."""
+    """Marks the rare classes: those with less than a tenth of the average number of rows per class."""
     return rows < 0.1 * int(rows.sum()) / len(rows)
 
 
 def _judged(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
-    """Which classes count for the verdict. The uncertainty of a stray row must not hide what is known of two others."""
+    """Marks the classes that count for the verdict.
+
+    Rare classes with few rows are left out if two others remain, because their variance would dominate the test.
+    """
     enough = (rows >= FEW_ROWS) | ~_rare(rows)
     return enough if enough.sum() > 1 else rows > 0
 
 
 def _interval(hits: int, rows: int) -> tuple[float, float]:
-    """Wilson's interval."""
+    """Returns Wilson's 95 % confidence interval for the share ``hits / rows``."""
     share, square = hits / rows, NORMAL**2
     middle = (share + square / (2 * rows)) / (1 + square / rows)
     width = NORMAL * math.sqrt(share * (1 - share) / rows + square / (4 * rows * rows)) / (1 + square / rows)

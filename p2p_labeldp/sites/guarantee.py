@@ -9,7 +9,7 @@ from p2p_labeldp.sites.invitation import Invitation
 
 
 def sentences(invitation: Invitation) -> list[str]:
-    """Returns who can learn how much about the label of one row."""
+    """Returns sentences that state the study's guarantee for one label against each adversary."""
     study, local = invitation.study, invitation.local_epsilon
     local = math.ceil(100 * local) / 100 if local < math.inf else local
     lines = [

@@ -36,7 +36,10 @@ HexId = Annotated[str, Meta(pattern=r"\A[0-9a-f]{64}\Z")]
 
 
 class Added(Part, frozen=True, kw_only=True):
-    """Values that ``invite`` adds. ``random`` keeps others from preparing two invitations with the same code."""
+    """Values that ``invite`` adds to a study's description.
+
+    ``random`` is a salt, so that an attacker cannot prepare two invitations with the same code in advance.
+    """
 
     protocol: int
     random: str
@@ -49,7 +52,7 @@ class Added(Part, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Invitation:
-    """An invitation with a valid signature. ``digest`` identifies the study; the other bytes are ids."""
+    """A verified invitation. ``digest`` identifies the study; ``office``, ``learner`` and ``relays`` are key ids."""
 
     digest: bytes
     study: Study
@@ -113,7 +116,8 @@ def opened(text: str) -> Invitation:
     more = tree.pop("added", {})
     if isinstance(more, dict) and (protocol := more.get("protocol")) != PROTOCOL:
         raise ConfigurationError(
-            f"protocol {reprlib.repr(protocol)} given; this version has {PROTOCOL}, install the office's", field=FIELD
+            f"protocol {reprlib.repr(protocol)} given; this version has {PROTOCOL}, install the office's version",
+            field=FIELD,
         )
     study, added = _converted(tree, Study), _converted(more, Added)
     if len(added.relays) != len(study.relays) or added.learner in (*added.relays, signed.peer_id.hex()):
@@ -138,7 +142,7 @@ def _toml(text: str) -> dict[str, Any]:
     try:
         return tomllib.loads(text)
     except (ValueError, RecursionError) as exc:
-        raise ConfigurationError(f"the file is no TOML: {exc}", field="study") from exc
+        raise ConfigurationError(f"the file is not valid TOML: {exc}", field="study") from exc
 
 
 def _converted(tree: Any, kind: type[T]) -> T:

@@ -1,4 +1,4 @@
-"""The learner of a study: keeps the lobby, opens rounds, passes votes on, and collects the reports. It calls nobody."""
+"""The learner of a study: runs the lobby, opens rounds, forwards votes and collects reports. It only answers calls."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class Progress(msgspec.Struct, frozen=True, kw_only=True):
     void: dict[str, tuple[bytes, ...]] = {}
     """Signed votes, by the id (hex) of the round that they made void."""
     left: frozenset[bytes] = frozenset()
-    """Members that send nothing more."""
+    """Ids of the round's sites that have announced that they send nothing more."""
     saved_in: str = ""
     """Directory with the result."""
 
@@ -78,7 +78,7 @@ class Learner:
         self._store = store
         self._show = Changes(say)
         self._applications: dict[bytes, Apply] = {}
-        self._told: set[bytes] = set()  # sites outside the round that know that there is no further one
+        self._notified: set[bytes] = set()  # sites outside the round that know that there is no further one
         self._fault: OSError | None = None
         before = self.progress.now
         if before.saved_in:
@@ -86,7 +86,7 @@ class Learner:
         if before.opening is not None:
             agreed = opening.verify(before.opening, self.lobby.sites, keys)
             self.round, self.lobby.last = LearnerRound(before.opening, agreed, keys, store), agreed.line_up
-        elif any(isinstance(fact, Accepted) or not before.sites for fact in store.facts()):
+        elif any(isinstance(event, Accepted) or not before.sites for event in store.facts()):
             raise ConfigurationError(f"{str(store.path)!r} holds another round; finish that first", field="--state")
         if before.void:
             self.lobby.repeat(time.time())
@@ -94,7 +94,7 @@ class Learner:
     async def run(self) -> LearnerRound | None:
         """Returns the round when no further report is expected, or None if the study ends without one.
 
-        Once most members have left, the others have ``LATE_PHASES``. So no report is lost while the learner is away.
+        Once most members have left, the others have ``LATE_PHASES`` more phases. A learner's outage loses no report.
 
         Raises:
             OSError: The state can't be written. No receipt was sent for a report that is not on disk.
@@ -114,11 +114,11 @@ class Learner:
                 self._void(self.round, now)
             else:
                 members, left = self.round.agreed.line_up.members, self.progress.now.left
-                self._show(self._headline(self.round), *self.lobby.problems(now, apart_from=members | self._told))
+                self._show(self._headline(self.round), *self.lobby.problems(now, apart_from=members | self._notified))
                 if 2 * len(left) > len(members) or self.round.collector.complete:
                     until = min(until, now + LATE_PHASES * study.phase_seconds)
                 waiting = self.lobby.seen(self.round.agreed.opened.manifest.opened)  # also if they are cut off now
-                all_gone = left == members and waiting <= members | self._told and now >= earliest
+                all_gone = left == members and waiting <= members | self._notified and now >= earliest
                 if all_gone or now > min(until, study.end) or self.round.collector.over:
                     return self.round
             await asyncio.sleep(study.pulse / 2)
@@ -216,7 +216,7 @@ class Learner:
         if running is not None and site in running.agreed.line_up.members:
             return Status((), lobby.sites.number, opening=self.progress.now.opening, elapsed=running.elapsed)
         if over := bool(self._decision()):
-            self._told.add(site)
+            self._notified.add(site)
         why = "" if lobby.last is None else lobby.last.left_out.get(site, "")
         ahead = lobby.visits[site].ahead
         return Status(self._show.lines, lobby.sites.number, call=lobby.call, over=over, left_out=why, ahead=ahead)

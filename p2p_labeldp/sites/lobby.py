@@ -19,16 +19,16 @@ from p2p_labeldp.sites.services import ANSWER_SECONDS
 from p2p_labeldp.sites.site_list import SiteList
 from p2p_labeldp.sites.study import Study
 
-CALL_PULSES = 4  # between two roll calls
+CALL_PULSES = 4  # time between two roll calls, in units of ``Study.pulse``
 
 
 def call_seconds(study: Study) -> float:
-    """Returns how long a direct call of a roll call waits."""
+    """Returns the timeout in seconds for a direct call from one site to another."""
     return min(max(study.phase_seconds / 2, 2.0), ANSWER_SECONDS)
 
 
 def absent_after(study: Study) -> float:
-    """Returns the seconds after its last message in which a site counts as present."""
+    """Returns for how many seconds after its last message a site still counts as present."""
     return 3 * study.pulse + call_seconds(study)
 
 
@@ -41,7 +41,7 @@ def wrong_clock(ahead: float) -> str:
 
 
 def moment(at: float) -> str:
-    """Returns a time as all sites can read it."""
+    """Formats Unix seconds in UTC, because sites can be in different time zones."""
     return f"{datetime.fromtimestamp(at, UTC):%Y-%m-%d %H:%M} UTC"
 
 
@@ -74,13 +74,13 @@ class Lobby:
         self.sites, self.call, self._next_call = sites, b"", now + CALL_PULSES * self._study.pulse
 
     def repeat(self, now: float) -> None:
-        """Opens again after a void round. Missing sites have one phase to come back."""
+        """Reopens the lobby after a void round. Missing sites have the length of one phase to come back."""
         self._next_call, self._repeat_from = now + CALL_PULSES * self._study.pulse, now + self._study.phase_seconds
 
     def hear(self, site: bytes, hello: Hello, now: float) -> None:
-        """Notes the message of an admitted site."""
+        """Records that an admitted site is present, with its clock, version and answer to the roll call."""
         ahead, before = hello.clock - now, self.visits.get(site)
-        if before is not None and abs(before.ahead - ahead) < 2:  # a message that took longer is no news
+        if before is not None and abs(before.ahead - ahead) < 2:  # such a small change is network delay
             ahead = max(ahead, before.ahead)
         self.visits[site] = Visit(now, ahead, hello.version)
         if self.call and site in self._asked:

@@ -50,7 +50,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields
 
 
 class Opening(Record, frozen=True):
-    """A round: signed manifest and rosters, and the sites' signed answers to the roll call that it follows from."""
+    """Announces a round: its signed manifest and rosters, and the roll call answers that determine its members."""
 
     manifest: bytes
     rosters: Annotated[tuple[bytes, ...], Meta(max_length=MAX_CLUSTERS)]
@@ -65,13 +65,13 @@ class Apply(Record, frozen=True):
 
 
 class Find(Record, frozen=True):
-    """Requests the applications that claim a code."""
+    """Request of the office for the applications that were sent with this site code."""
 
     code: Word
 
 
 class Found(Record, frozen=True):
-    """Signed applications."""
+    """Reply to ``Find``: the signed applications that were sent with the code."""
 
     applications: Annotated[tuple[Small, ...], Meta(max_length=MAX_FOUND)]
 
@@ -83,7 +83,7 @@ class Listed(Record, frozen=True):
 
 
 class Hello(Record, frozen=True):
-    """Says that a site waits: its clock, program version, and answer to the last roll call."""
+    """Heartbeat of a waiting site, with its clock, its program version and its answer to the last roll call."""
 
     clock: Time
     version: Word
@@ -131,13 +131,13 @@ class Leave(Record, frozen=True):
 
 
 class Ping(Record, frozen=True):
-    """Call of a roll call, with the digest of the caller's site list."""
+    """Tests during a roll call whether another site can be reached. Has the digest of the caller's site list."""
 
     digest: Hash
 
 
 class Pong(Record, frozen=True):
-    """Whether a site waits in the lobby, and its site list if that differs."""
+    """Reply to ``Ping``: whether the site waits in the lobby, and its site list if the caller has another one."""
 
     waiting: bool
     sites: bytes
@@ -150,7 +150,7 @@ class GetPeers(Record, frozen=True):
 
 
 class Peers(Record, frozen=True):
-    """Signed peer records, each after its cluster."""
+    """Reply to ``GetPeers``: the cluster and the signed record of each peer of the site."""
 
     records: Annotated[tuple[tuple[Cluster, RecordBytes], ...], Meta(max_length=MAX_ROWS)]
 
@@ -163,14 +163,14 @@ class Forward(Record, frozen=True):
 
 
 class Fetch(Record, frozen=True):
-    """Requests waiting letters. Has the number of the sender's site list, and the replies to the last letters."""
+    """Asks a relay for waiting letters. Has the version of the sender's site list, and replies to earlier letters."""
 
     number: int
     replies: Batch = ()
 
 
 class Mail(Record, frozen=True):
-    """Letters, each after the ticket that its reply has to name."""
+    """Reply to ``Fetch``: pairs of a ticket and a letter. The reply to a letter must name its ticket."""
 
     letters: Batch
 
@@ -197,7 +197,7 @@ encode = msgspec.msgpack.encode
 
 
 class Declined(RemoteProtocolError):
-    """The reply was ``No``."""
+    """The other party refused a request with the message ``No``."""
 
 
 @cache

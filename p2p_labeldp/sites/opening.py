@@ -23,7 +23,7 @@ from p2p_labeldp.sites.messages import Opening
 from p2p_labeldp.sites.roll_call import LineUp, Reach
 from p2p_labeldp.sites.site_list import SiteList
 
-PERIODS_A_PHASE = 16  # of gossip; about six bring all records to all members
+PERIODS_A_PHASE = 16  # gossip periods in a phase; about six bring all records to all members
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

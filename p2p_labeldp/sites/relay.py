@@ -1,8 +1,9 @@
 """The relay: passes sealed letters between admitted sites, so that a site needs only outgoing connections.
 
 Each site keeps a request for its letters open, and sends the replies with the next one. A sender gets the reply in the
-request that brought the letter. The relay calls nobody and stores nothing, so it can restart at any time. It sees which
-sites exchange letters, when, and their padded lengths. With the learner, that can show whose label is in which report.
+request that brought the letter. The relay only answers calls and stores nothing, so it can restart at any time. It sees
+which sites exchange letters, when, and their padded lengths. Together with the learner's view, that can show whose
+label is in which report.
 """
 
 from __future__ import annotations

@@ -101,7 +101,7 @@ def open_reaches(envelopes: Iterable[bytes], sites: SiteList, call: bytes) -> di
 
 
 def line_up(sites: SiteList, reaches: Mapping[bytes, Reach]) -> LineUp:
-    """Applies the rules of the module's docstring."""
+    """Determines the members and rosters of a round from the sites' answers to a roll call."""
     study = sites.invitation.study
     saw = {one: dict(zip(sites.sites, reach.results, strict=True)) for one, reach in reaches.items()}
     rest, left_out = set(saw), {}

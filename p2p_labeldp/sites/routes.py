@@ -132,7 +132,7 @@ class Routes:
         sites, now = self._sites(), time.time()
         sender, letter = letters.unseal(sealed, keys=self._keys, study=sites.invitation.digest)
         if sender not in sites.sites or letter.to != self._keys.peer_id:
-            raise AuthenticationFailed("the letter is not from an admitted site, or for another one")
+            raise AuthenticationFailed("the letter is not from an admitted site, or is addressed to another site")
         if abs(now - letter.at) > ALLOWED_SKEW_SECONDS:
             raise ClockSkew(theirs=letter.at, ours=now, allowed_seconds=ALLOWED_SKEW_SECONDS)
         self._nonces.accept(sender, letter.reply_key, now=now)

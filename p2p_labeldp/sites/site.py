@@ -45,7 +45,7 @@ async def take_part(
     async with AsyncExitStack() as stack:
         services = [(study.learner, invitation.learner), *zip(study.relays, invitation.relays, strict=True)]
         learner, *relays = [await stack.enter_async_context(ServiceClient(*one, keys)) for one in services]
-        # Their own clients: otherwise two sites could use all connections for letters that neither of them fetches.
+        # Fetching has separate clients: otherwise outgoing letters could use up all connections, and none is fetched.
         mailboxes = [await stack.enter_async_context(ServiceClient(*one, keys)) for one in services[1:]]
         client = await stack.enter_async_context(HttpClient())
         application = Application(invitation.digest, name, keys.sealing_public, place, peers)
@@ -103,7 +103,7 @@ class Site:
         await self.routes.fetch(relay)
 
     def labels(self, *, final: bool = False) -> str:
-        """Returns a sentence that says whether labels are spent. ``final``: the current round cannot become void."""
+        """Returns a sentence on whether the site's labels are spent. Set ``final`` once the round's vote is over."""
         state = self._state
         if state.progress.now.opening is not None and not final:
             return "Labels stay in the current round"
@@ -119,9 +119,9 @@ class Site:
                 self._round = SiteRound(
                     state, opening.verify(progress.now.opening, state.sites, state.keys), self.routes
                 )
-                await self._play(self._round)
+                await self._run_round(self._round)
             elif state.spent():
-                raise LabelAlreadyReleased("the ledger has a round that is not known to be void")
+                raise LabelAlreadyReleased("labels were already exchanged in a round that is not known to be void")
             elif state.attempts() >= self._study.attempts:
                 void = counted(state.attempts(), "void round")
                 return Ending(Exit.SPENT, f"no report after {void}, the most that the study allows. Labels spent")
@@ -131,7 +131,7 @@ class Site:
             await self._learner.ask(Leave(), Data)
         return progress.now.ending
 
-    async def _play(self, peers: SiteRound) -> None:
+    async def _run_round(self, peers: SiteRound) -> None:
         state, progress, agreed = self._state, self._state.progress, peers.agreed
         why = "this site did not finish the exchange"
         if not progress.now.vote:

@@ -63,7 +63,7 @@ def open_application(envelope: bytes, invitation: Invitation) -> tuple[bytes, Ap
 
 @dataclass(frozen=True)
 class SiteList:
-    """A verified site list. Without entries it is the list with which every party begins."""
+    """Verified list of the admitted sites. Every party starts with an empty one."""
 
     invitation: Invitation
     envelope: bytes = b""
@@ -71,12 +71,12 @@ class SiteList:
 
     @property
     def number(self) -> int:
-        """Number of this version."""
+        """Version number of the site list, which is its number of entries."""
         return len(self.entries)
 
     @cached_property
     def digest(self) -> bytes:
-        """Identifies the study and this version."""
+        """Hash that identifies the study and this version of its site list."""
         return hashlib.sha256(messages.encode(Entries(self.invitation.digest, self.entries))).digest()
 
     @cached_property
@@ -103,7 +103,7 @@ class SiteList:
         return self if number == self.number else SiteList(self.invitation, b"", self.entries[:number])
 
     def extended(self, name: str, application: bytes, office: Keys) -> SiteList:
-        """Signs the next version."""
+        """Returns the site list with one more entry, signed by the office."""
         return self.newest(messages.sign(Entries(self.invitation.digest, (*self.entries, (name, application))), office))
 
     def newest(self, envelope: bytes) -> SiteList:

@@ -1,4 +1,4 @@
-"""The peers of one site in one round. They are the peers of every other round; only their messages travel differently.
+"""Runs the peers of one site in one round. They are ordinary peers whose messages travel between sites.
 
 A site has the keys of all its peers, so it speaks for them: a message goes from site to site, and the addresses in peer
 records are never used. While the peers run, nothing of theirs goes to the learner. Their reports wait for the vote.
@@ -87,7 +87,10 @@ class SiteRound:
             await asyncio.gather(*(host.close() for host in hosts.values()))
 
     async def _watch(self) -> None:
-        """Returns at the closing deadline, until which others need the ready records; earlier without a roster."""
+        """Waits until all peers have finished the exchange.
+
+        Peers with a roster run until the closing deadline, because other members need their ready records.
+        """
         while True:
             busy = False
             for peer_id, peer in self._peers.items():
@@ -130,7 +133,7 @@ class SiteRound:
         return Peers(tuple((entry.content.cluster, entry.envelope) for entry in own if entry is not None))
 
     def trouble(self) -> str:
-        """Returns why peers may not report, after ``exchange``. It names no selected member."""
+        """Returns why peers cannot report, after ``exchange``. The text names no selected member."""
         line_up, silent = self.agreed.line_up, set()
         for peer in self._peers.values():
             if peer.outcome is None:
@@ -146,10 +149,10 @@ class SiteRound:
         return f"{line_up.sites.names(silent)} did not finish the exchange" if silent else "answers were lost"
 
     async def post(self, key: SigningKey, to: Address, body: bytes, *, timeout: float) -> bytes:
-        """Carries a request of one of this site's peers."""
+        """Delivers a request of one of this site's peers and returns the reply. Replaces ``HttpClient.post``."""
         if to.peer_id == self.agreed.opened.learner:
             if not isinstance(wire.decode(body), GetRoster) or self._records.keys() != self.agreed.line_up.members:
-                raise PeerUnreachable("rosters wait for all sites, and reports for the vote")
+                raise PeerUnreachable("too early: a roster needs the records of all sites, and a report needs the vote")
             peer = self._peers[key.peer_id]
             known = (one for site in self._records.values() for cluster, one in site.records if cluster == peer.cluster)
             peer.directory.absorb(tuple(known), 0.0)
@@ -199,9 +202,9 @@ class SiteRound:
     def discard(self) -> None:
         """Erases the sealed labels that were not reported."""
         for row in self.rows:
-            for fact in self._party(row).gives_up(Outcome.ABSTAINED, Reason.TOO_FEW_HOLDING):
-                row.store(fact)
+            for event in self._party(row).gives_up(Outcome.ABSTAINED, Reason.TOO_FEW_HOLDING):
+                row.store(event)
 
 
-def _ignore(_fact: Event) -> None:
-    """Events of single peers are not shown: they would put selected members into logs."""
+def _ignore(_event: Event) -> None:
+    """Discards an event of a peer. Logging it could reveal which member the peer selected."""

@@ -49,7 +49,7 @@ class Progress(msgspec.Struct, frozen=True, kw_only=True):
     opening: Opening | None = None
     """The round that the site has entered, unless it is void."""
     began: float = 0.0
-    """Opening time of that round by this computer's clock, Unix seconds."""
+    """Opening time of the current round by this computer's clock, Unix seconds."""
     vote: bytes = b""
     void: dict[str, tuple[bytes, ...]] = {}
     """Signed votes, by the id (hex) of the round that they made void."""
@@ -100,7 +100,7 @@ class SiteState:
 
 
 def confirmed(directory: Path, invitation: Invitation) -> bool:
-    """Whether the user has typed the code of this invitation before."""
+    """Returns whether the user has typed the code of this invitation before."""
     return saved.read(directory / PROGRESS, Progress()).study == invitation.digest
 
 

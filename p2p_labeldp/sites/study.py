@@ -28,7 +28,7 @@ Name = Annotated[str, Meta(min_length=1, max_length=80)]
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Base class of the tables of the file."""
+    """Base class of the TOML tables in a study's description."""
 
 
 class Service(Part, frozen=True, kw_only=True):
@@ -71,11 +71,11 @@ class Start(Part, frozen=True, kw_only=True):
     """Rule by which a round starts."""
 
     enough: int
-    """It starts as soon as this many sites are present and reach each other."""
+    """A round starts as soon as this many sites are present and reach each other."""
     least: Annotated[int, Meta(ge=3)]
-    """No roster has rows of fewer sites."""
+    """Minimum number of sites that must have rows in a roster."""
     latest: Annotated[tuple[Annotated[datetime, Meta(tz=True)], ...], Meta(max_length=100)] = ()
-    """At these times it also starts with ``least`` sites."""
+    """Times at which a round also starts if only ``least`` sites are present."""
 
 
 class Clusters(Part, frozen=True, kw_only=True):
@@ -85,7 +85,7 @@ class Clusters(Part, frozen=True, kw_only=True):
     table: str | None = None
     """Table of public features that ``invite`` fits the clusters to, relative to the description."""
     minimum_size: Annotated[int, Meta(ge=0)] = 0
-    """Fewest rows of a roster, if that is more than ``start.least``. Larger rosters need fewer flips."""
+    """Minimum number of rows in a roster; ``start.least`` applies if it is larger. Larger rosters need fewer flips."""
 
 
 class Study(Part, frozen=True, kw_only=True):
@@ -103,13 +103,13 @@ class Study(Part, frozen=True, kw_only=True):
     learner: Service
     relays: Annotated[tuple[Service, ...], Meta(max_length=2)] = ()
     epsilon: Annotated[float, Meta(ge=0.01, le=20)] = 1.0
-    """Against the learner alone, for all attempts together."""
+    """Target epsilon against the learner alone, for all attempts together."""
     attempts: Annotated[int, Meta(ge=1, le=5)] = 3
-    """Rounds in which a label can be exchanged; only one has reports. More attempts need more flips."""
+    """Maximum number of rounds in which a label is exchanged. Only one has reports. More attempts need more flips."""
     tolerated_loss: Annotated[float, Meta(ge=0, le=0.25)] = 0.05
     """Share of a roster's answers that may be missing."""
     max_rows: Annotated[int, Meta(ge=1, le=MAX_ROWS)] = 1
-    """Most rows of one site."""
+    """Maximum number of rows of one site."""
     clusters: Clusters = Clusters()
     model: ModelName = "logistic_regression"
     networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()
@@ -151,12 +151,12 @@ class Study(Part, frozen=True, kw_only=True):
 
     @property
     def minimum_size(self) -> int:
-        """Fewest members of a roster."""
+        """Minimum number of members of a roster."""
         return max(self.start.least, self.clusters.minimum_size)
 
     @property
     def most_rows(self) -> int:
-        """Most members of a roster."""
+        """Maximum number of members of a roster: all rows of all sites."""
         return len(self.sites) * self.max_rows
 
     @property
@@ -171,11 +171,14 @@ class Study(Part, frozen=True, kw_only=True):
 
     @property
     def end(self) -> float:
-        """Time at which all parties give up a round that has started, Unix seconds: one day later."""
+        """Time at which all parties give up an unfinished round, in Unix seconds: one day after ``last_start``."""
         return self.last_start + 86_400
 
     def may_call(self, ip: str) -> bool:
-        """Whether a site may be called at this IP address. Otherwise it could make others scan their own networks."""
+        """Returns whether the IP address is public or in ``networks``, so that a site may be called there.
+
+        Without this check, a malicious site could make other sites scan their own private networks.
+        """
         address = ipaddress.ip_address(ip)
         address = getattr(address, "ipv4_mapped", None) or address
         # IPv6 outside 2000::/3 is "reserved", which includes the prefix that gateways translate to IPv4.

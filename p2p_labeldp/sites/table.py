@@ -18,7 +18,11 @@ FIELD = "data.csv"  # as in the errors of the table's reader
 
 
 def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
-    """Returns how a study reads tables. A gap without a value for it is NaN, or the middle of the range."""
+    """Returns the rules for reading the study's columns from a table.
+
+    An empty cell gets the feature's ``missing`` value. Without one it becomes NaN, or with ``fill_gaps`` the middle of
+    the feature's range.
+    """
     columns = []
     for name, feature in study.features.items():
         gap = sum(feature.range) / 2 if fill_gaps else math.nan

@@ -63,7 +63,7 @@ def decision(votes: Iterable[bool], sites: int) -> bool | None:
 
 
 def covers_all_attempts(study: Study, size: int, flip_probability: float) -> bool:
-    """Whether a roster of s members has the study's epsilon at delta 1/(A s^2)."""
+    """Returns whether a roster of s members meets the study's epsilon at delta = 1/(attempts * s^2)."""
     holding, delta = _terms(study, size)
     return planning.roster_fits(size, holding, flip_probability, study.epsilon, delta, num_classes=len(study.classes))
 

@@ -1,3 +1,3 @@
-"""Comparisons and measurements over many experiments."""
+"""The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements."""
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""One account for everything that was released about the same labels."""
+"""``Accountant``: adds up the privacy loss of all releases of the same labels."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 
 Floats: TypeAlias = npt.NDArray[np.float64]
 USUAL_DELTA = 1e-5
-"""Delta that is shown where no cluster size suggests one."""
+"""Delta at which epsilon is shown if no release has clusters, whose size would give the default 1/s^2."""
 LARGEST_SHOWN = 10.0
-"""Epsilon at which a plot ends at the latest."""
+"""Largest epsilon on the axis of a plot."""
 
 
 class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
@@ -42,9 +42,9 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
     version: str
     """Version of the package that wrote it."""
     releases: tuple[AnyRelease, ...]
-    """In their order."""
+    """All releases, oldest first."""
     together: tuple[Subset, ...]
-    """Releases that some label was in together."""
+    """Sets of releases that contain the same label, as indices into ``releases``."""
     seeded: bool
     """Whether random values of a release came from a known seed."""
     budget: tuple[float, float] | None = None
@@ -196,12 +196,12 @@ class Accountant:
 
         Args:
             event: A Gaussian, Laplace or RandomizedResponse event, PoissonSampled of a Gaussian one, or a Composed or
-                SelfComposed event of these. A noise multiplier is the noise over what one example adds to the result,
-                as there. Here an example is exchanged for another, which is ``REPLACE_ONE`` there.
+                SelfComposed event of these. Noise multipliers have the same meaning as in dp-accounting. The
+                neighbouring relation is its ``REPLACE_ONE``: one example is exchanged for another.
             count: How often it happened.
 
         Raises:
-            UnsupportedComposition: Another event.
+            UnsupportedComposition: The event has another type.
             BudgetExhausted: The release would exceed the budget.
             PrivacyError: This is a copy in another process.
         """
@@ -226,7 +226,7 @@ class Accountant:
     @overload
     def epsilon(self, delta: Sequence[float] | Floats, *, view: str = LEARNER) -> Floats: ...
     def epsilon(self, delta: float | Sequence[float] | Floats | None = None, *, view: str = LEARNER) -> float | Floats:
-        """Epsilon of all releases together, at one delta or at several.
+        """Returns the epsilon of all releases together, at one delta or at several.
 
         Args:
             delta: At least 0 and below 1. Default: 1/s^2 of the smallest cluster.
@@ -247,7 +247,7 @@ class Accountant:
     @overload
     def delta(self, epsilon: Sequence[float] | Floats, *, view: str = LEARNER) -> Floats: ...
     def delta(self, epsilon: float | Sequence[float] | Floats, *, view: str = LEARNER) -> float | Floats:
-        """Delta of all releases together, at one epsilon or at several.
+        """Returns the delta of all releases together, at one epsilon or at several.
 
         Args:
             epsilon: At least 0.
@@ -272,7 +272,7 @@ class Accountant:
         return "exact" if exact else "bound"
 
     def frame(self) -> pd.DataFrame:
-        """A row for each release: what it was, and its own epsilon against the learner."""
+        """Returns a data frame with a row for each release: what it was, and its own epsilon against the learner."""
         delta = self._history.default_delta or USUAL_DELTA
         return frame_of(
             {
@@ -306,7 +306,7 @@ class Accountant:
         return plots.privacy_profiles(epsilons.tolist(), deltas, axes=ax)
 
     def to_pld(self, *, view: str = LEARNER) -> PrivacyLossDistribution:
-        """The privacy loss distribution of all releases, to compose with others in dp-accounting.
+        """Returns the privacy loss distribution of all releases, to compose with others in dp-accounting.
 
         Raises:
             UnsupportedComposition: Nothing was released.
@@ -322,7 +322,7 @@ class Accountant:
         return dp_events.event_of(self._history.largest_counts)
 
     def to_json(self) -> str:
-        """The releases and the budget, without any label or peer id."""
+        """Returns the releases and the budget, without any label or peer id."""
         saved = SavedAccount(
             version=p2p_labeldp.__version__,
             releases=self.parts,
@@ -334,7 +334,9 @@ class Accountant:
 
     @classmethod
     def from_json(cls, text: str | bytes) -> Accountant:
-        """The inverse of ``to_json``. Epsilon is computed again. Later releases count for all earlier labels.
+        """Restores an account that ``to_json`` saved.
+
+        Peer ids are not saved, so later releases are charged to all earlier labels.
 
         Raises:
             ConfigurationError: The text is not an account.
@@ -354,17 +356,17 @@ class Accountant:
         if not self.parts:
             return "Accountant: nothing was released"
         count, most = len(self.parts), max(map(len, self._history.subsets))
-        said = f"Accountant: {count} release{'s' * (count > 1)}"
+        text = f"Accountant: {count} release{'s' * (count > 1)}"
         if most < count:
-            said += f", each label in at most {most}"
+            text += f", each label in at most {most}"
         delta = self._history.default_delta or USUAL_DELTA
-        said += f"; epsilon {places_up(self.epsilon(delta))} at delta {digits_up(delta)} against the learner"
-        said += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
+        text += f"; epsilon {places_up(self.epsilon(delta))} at delta {digits_up(delta)} against the learner"
+        text += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
         if self._seeded:
-            said += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."
+            text += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."
         if self._process != os.getpid():
-            said += "\nThis copy from another process records nothing."
-        return said
+            text += "\nThis copy from another process records nothing."
+        return text
 
     def __sklearn_clone__(self) -> Accountant:
         return self
@@ -416,7 +418,7 @@ def _numbers(values: object, name: str) -> Floats:
 
 
 def _each(values: object, name: str, of: Callable[[float], float]) -> float | Floats:
-    """A number for a number, an array for an array."""
+    """Applies ``of`` to a number, or to each element of an array."""
     numbers = _numbers(values, name)
     found = [of(float(value)) for value in numbers.flat]
     return np.array(found).reshape(numbers.shape) if numbers.ndim else found[0]

@@ -1,4 +1,4 @@
-"""Errors of the Python functions name the function's own arguments, not keys of a configuration or options."""
+"""Checks arguments of the Python functions, and makes errors name them instead of options or configuration keys."""
 
 from __future__ import annotations
 
@@ -32,11 +32,11 @@ ARGUMENTS = {
     "local_target": "local_epsilon",
     "coalition_target": "colluder_epsilon",
 }
-"""Arguments by the keys of the configuration that they set."""
+"""Name of the Python argument for each configuration key or internal parameter."""
 
 
 MAX_AUDITED_SIZE, MAX_TRIALS = 20_000, 10**8
-"""Limits of an audit: the distributions it compares with take time and memory in the square of the cluster size."""
+"""Largest cluster size and number of trials of an audit. Its time and memory grow with the square of the size."""
 
 
 def check_audited_rounds(cluster_size: int, trials: int) -> None:
@@ -54,7 +54,7 @@ def check_audited_rounds(cluster_size: int, trials: int) -> None:
 
 
 def in_python(text: str) -> str:
-    """A message that suggests options of a command, with the argument of each option instead."""
+    """Rewrites a message for Python users: replaces command-line options by the matching arguments."""
     text = re.sub(r"--set ([\w.]+\w)", lambda key: ARGUMENTS.get(key[1], key[1]), text)
     text = re.sub(r"--keep \S+", "an array as X keeps it,", text)
     text = re.sub(r"--leave-out \S+", "leave it out of X", text)
@@ -62,7 +62,7 @@ def in_python(text: str) -> str:
 
 
 def own_errors(function: Callable[P, T]) -> Callable[P, T]:
-    """Makes a function check that its numbers are numbers, and name its own arguments in every error."""
+    """Decorator that checks the types of numeric keyword arguments, and makes errors name the function's arguments."""
     numbers = {
         name: parameter.annotation.split(" | ")
         for name, parameter in inspect.signature(function).parameters.items()

@@ -56,7 +56,7 @@ class Audited(Tabular):
     contract: dict[str, Any] | None = None
 
     def frame(self) -> pd.DataFrame:
-        """A row for each test."""
+        """Returns a data frame with a row for each test."""
         return frame_of(
             {"test": name, "p_value": value, "failed": name in self.failed} for name, value in self.conformance.items()
         )
@@ -187,7 +187,7 @@ def _noisy_counts(
 def _of_mechanism(
     mechanism: Mechanism | str, cluster_size: int, trials: int, flip: float | None, seed: int, at: dict[str, Any]
 ) -> Audited:
-    """Checks the contract of mechanisms, then audits the mechanism as what it claims to be."""
+    """Checks a user's mechanism against the contract, then audits it: as resampling if it has a flip probability."""
     name = mechanism if isinstance(mechanism, str) else type(mechanism).__name__
     with own_mechanism.blaming(name):
         own = own_mechanism.load(mechanism, flip_probability=flip) if isinstance(mechanism, str) else mechanism

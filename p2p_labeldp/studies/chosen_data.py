@@ -1,4 +1,4 @@
-"""From arrays or the name of a configuration to what an experiment takes."""
+"""Converts the data arguments of the Python functions into a configuration and a table."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from p2p_labeldp.experiment import suggested_clusters
 def chosen_data(
     X: Any, y: npt.ArrayLike | None, data: str | None, classes: Sequence[Any] | None
 ) -> tuple[Config, UserTable | None]:
-    """A configuration, and the table in place of its data if arrays are given.
+    """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``.
 
     Raises:
-        ConfigurationError: Not exactly one of both is given, or it is not understood.
+        ConfigurationError: Both arrays and ``data`` are given, or neither, or the data are invalid.
     """
     if (data is None) == (X is None) or (X is None) != (y is None):
         raise ConfigurationError("X and y are needed, or data in their place", field="X, y")

@@ -46,8 +46,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         minimum_size: Clusters with fewer rows are merged.
         tolerated_loss: Share of a cluster that may fail to answer in a deployment; more of it needs more flips.
         accountant: Records the releases. Default: a new one, shared by all clones.
-        random_state: None takes random values of the operating system. A seed makes the fit repeatable, and void of
-            privacy.
+        random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.
 
     After ``fit``: ``classes_``, ``estimator_``, ``labels_`` (as released), ``clusters_``, ``flip_probability_``,
     ``epsilon_``, ``delta_`` and ``local_epsilon_`` (of this fit), ``accountant_`` (of all fits), ``n_features_in_`` and
@@ -133,14 +132,14 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         return self
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
-        """Most probable class of each row, in the dtype of the labels that were given to ``fit``."""
+        """Returns the most probable class of each row, in the dtype of the labels that were given to ``fit``."""
         check_is_fitted(self)
         found: npt.NDArray[Any] = self.estimator_.predict(validate_data(self, X, reset=False))
         return found
 
     @available_if(_has_probabilities)  # type: ignore[untyped-decorator]  # scikit-learn has no types
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
-        """Probabilities of the released labels, shape (n, K), in the order of ``classes_``."""
+        """Returns the probabilities of the released labels, shape (n, K), in the order of ``classes_``."""
         check_is_fitted(self)
         known = self.estimator_.predict_proba(validate_data(self, X, reset=False))
         found = np.zeros((len(known), len(self.classes_)))
@@ -148,7 +147,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         return found
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
-        """Accuracy on true labels. It reads them, so the result is not private."""
+        """Returns the accuracy on true labels. It reads them, so the result is not private."""
         found: float = super().score(X, y, sample_weight)
         return found
 

@@ -27,8 +27,8 @@ class Federated(Tabular):
 
     Args:
         result: Accuracy and guarantees, as the command prints them.
-        accountant: What the rounds cost. Neighbours differ in one label there; the central guarantee in ``result`` is
-            for neighbours that differ by one peer.
+        accountant: Privacy cost of the rounds, for data sets that differ in one label. The central guarantee in
+            ``result`` is for data sets that differ by one peer.
         warnings: What the settings do to accuracy or privacy.
     """
 
@@ -37,7 +37,7 @@ class Federated(Tabular):
     warnings: tuple[str, ...]
 
     def frame(self) -> pd.DataFrame:
-        """A row for each adversary."""
+        """Returns a data frame with a row for each adversary."""
         central, local = self.result.central, self.result.local
         models = {"epsilon": central.epsilon, "delta": central.delta, "method": central.method}
         learner = models if local is None else {"epsilon": local.epsilon, "delta": 0.0, "method": "sum of the reports"}

@@ -1,4 +1,4 @@
-"""Results as frames, and frames as features. Only frames need pandas."""
+"""Converts results to pandas data frames, and data frames to features. pandas is optional."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
-    """A frame with a row for each mapping.
+    """Returns a frame with a row for each mapping.
 
     Raises:
         ConfigurationError: pandas is not installed.
@@ -36,7 +36,7 @@ class Tabular:
     __slots__ = ()
 
     def frame(self) -> pd.DataFrame:
-        """The table."""
+        """Returns the result as a pandas data frame."""
         raise NotImplementedError
 
     def _repr_html_(self) -> str | None:
@@ -48,7 +48,7 @@ class Tabular:
 
 
 def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float64]:
-    """Features as numbers. A frame is read as the training frame was; it can have more columns, in any order.
+    """Converts ``X`` to an array. A data frame is read like the training frame; columns are found by name.
 
     Raises:
         ConfigurationError: A column is missing, or a value is not understood.

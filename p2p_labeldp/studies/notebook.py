@@ -59,7 +59,7 @@ class Accounted(Tabular):
         return self.guarantees[0].delta
 
     def frame(self) -> pd.DataFrame:
-        """A row for each adversary."""
+        """Returns a data frame with a row for each adversary."""
         return frame_of(asdict(guarantee) for guarantee in self.guarantees)
 
     def __repr__(self) -> str:
@@ -92,7 +92,7 @@ class Planned(Tabular):
     holding_minimum: int | None
 
     def frame(self) -> pd.DataFrame:
-        """One row."""
+        """Returns the plan as a data frame with one row."""
         return frame_of([asdict(self)])
 
 
@@ -107,7 +107,7 @@ class Measured(Tabular):
     rows: tuple[Row, ...]
 
     def frame(self) -> pd.DataFrame:
-        """A row for each size."""
+        """Returns a data frame with a row for each size."""
         return frame_of(msgspec.structs.asdict(row) for row in self.rows)
 
     def __repr__(self) -> str:
@@ -127,15 +127,15 @@ def account(
     rounds: int = 1,
     fresh: bool = False,
 ) -> Accounted:
-    """Epsilon and delta of one cluster against every adversary.
+    """Returns the epsilon and delta of one cluster against every adversary.
 
     Args:
         cluster_size: Members of the cluster.
         flip_probability: Probability that a member flips its label.
-        delta: For all adversaries. Default: 1/s^2 for the learner, and where coalitions have a meaningful epsilon.
+        delta: Delta for all adversaries. Default: 1/s^2 for the learner, and a larger value for each coalition.
         num_classes: Number of classes.
-        colluders: Numbers of colluding members, one guarantee for each. Those that the cluster does not have are left
-            out; so is the default where rounds with new flips or other numbers of reports have no such guarantee.
+        colluders: Numbers of colluding members, with one guarantee for each. Numbers too large for the cluster are left
+            out. The default is left out with new flips in several rounds, or with another number of reports.
         exchange: ``resample``, or ``permute``: a trusted shuffler.
         reports: Reports of each round. Default: one from each member.
         rounds: Number of rounds.
@@ -184,7 +184,7 @@ def plan(
     colluder_epsilon: float | None = None,
     tolerated_loss: float | None = None,
 ) -> Planned:
-    """Smallest flip probability that keeps every target.
+    """Returns the smallest flip probability that meets all given targets.
 
     Args:
         cluster_size: Members of the cluster.
@@ -267,7 +267,7 @@ def compare(
     trials: int = comparing.TRIALS,
     seed: Seed = None,
 ) -> Comparison:
-    """Accuracy of all mechanisms at one epsilon. READS THE TRUE LABELS of all rows, many times.
+    """Returns the accuracy of all mechanisms at one epsilon. READS THE TRUE LABELS of all rows, many times.
 
     Args:
         X: Features, shape (n, d), an array or a frame. With ``y``, in place of ``data``.

@@ -72,7 +72,7 @@ class ReleasedLabels:
         return 1 / self.release.smallest**2 if isinstance(self.release, LabelRounds) else 0.0
 
     def scorer(self, metric: str = "accuracy") -> Callable[[Any, Any, Any], float]:
-        """A scorer for ``cross_val_score`` that reads released labels only, so it costs no further privacy.
+        """Returns a scorer for ``cross_val_score`` that reads released labels only, so it costs no further privacy.
 
         It estimates the accuracy on labels that were not flipped. The estimate can exceed 1 by chance. Labels are
         exchanged within a cluster, so it tends to be below the accuracy on true labels.
@@ -81,7 +81,7 @@ class ReleasedLabels:
             metric: ``accuracy`` is possible.
 
         Raises:
-            ConfigurationError: Another metric, or labels without a flip probability, or with the largest one.
+            ConfigurationError: The metric is unknown, or the labels have no flip probability or are pure noise.
         """
         if metric != "accuracy":
             raise ConfigurationError(f"{metric!r} given; 'accuracy' is possible", field="metric")
@@ -89,8 +89,8 @@ class ReleasedLabels:
         right = 1 - float(np.mean(self.flip_probability))
         if not right > wrong:
             raise ConfigurationError(
-                "these labels have no flip probability below the largest one; use scoring='accuracy', which does not"
-                " correct for noise",
+                "these labels are pure noise or have no flip probability, so the score cannot be corrected; use"
+                " scoring='accuracy'",
                 field="metric",
             )
         return partial(_corrected_accuracy, right=right, wrong=wrong)  # can be pickled with a fitted search
@@ -138,8 +138,8 @@ def release_labels(
             planned for it.
         accountant: Records the release. Default: a new one.
         peers: Ids of the labels' owners, for the accountant. Default: the same owners in all its releases.
-        random_state: None takes random values of the operating system. A seed makes the release repeatable, and void of
-            privacy.
+        random_state: None uses randomness of the operating system. With a seed, the release is repeatable and not
+            private.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -171,8 +171,8 @@ def release_labels(
         release = PureRelease(mechanism=mechanism, level=chosen.epsilon)
     account.record(release, peers=peers, seeded=seed is not None)
     if chosen is None:
-        played = population.play(labels, cluster, flips.tolist(), seed=seed, num_classes=len(values))
-        released = played.reports.astype(np.int64)
+        result = population.play(labels, cluster, flips.tolist(), seed=seed, num_classes=len(values))
+        released = result.reports.astype(np.int64)
     else:
         released = central_mechanisms.play(chosen, labels, cluster, seed=seed).labels
     return ReleasedLabels(
@@ -187,7 +187,7 @@ def release_labels(
 
 
 def _distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], Ids]:
-    """The different values in ascending order, and the index of each given value among them."""
+    """Returns the different values in ascending order, and the index of each given value among them."""
     given = np.asarray(values)
     if given.ndim != 1 or not given.size:
         raise ConfigurationError(f"shape {given.shape} given; a list of values, (n,), is needed", field=name)
@@ -201,12 +201,12 @@ def _distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], Ids]:
 
 
 def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArray[Any], Ids]:
-    """The label space in the dtype of ``y``, and each row's index into it."""
+    """Returns the label space in the dtype of ``y``, and each row's index into it."""
     present, labels = _distinct(y, "y")
     if classes is None:
         if present.size > min(MAX_CLASSES, max(20, labels.size // 5)):
             raise ConfigurationError(
-                f"{present.size} different values in {labels.size} rows are no classes; make ranges of them first",
+                f"{present.size} different values in {labels.size} rows are too many classes; bin them first",
                 field="y",
             )
         values = present
@@ -226,7 +226,7 @@ def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArr
 
 
 def _clustered(X: Any, rows: int, count: int | None, minimum_size: int, *, num_classes: int, seed: int | None) -> Ids:
-    """Clusters of the features. Fewer rows than ``minimum_size`` are one cluster."""
+    """Clusters the features and returns each row's cluster. Fewer rows than ``minimum_size`` form one cluster."""
     if hasattr(X, "toarray"):
         raise ConfigurationError("a sparse matrix given; use X.toarray(), or give groups", field="X")
     try:
@@ -257,7 +257,7 @@ def _one_each(name: str, given: Any, rows: int) -> Any:
 
 
 def _mechanism(kind: str, epsilon: float, num_classes: int) -> LabelMechanism:
-    """A mechanism that needs no exchange between peers."""
+    """Returns a mechanism that needs no exchange between peers."""
     if kind in methods.STAGED:
         return methods.STAGED[kind](num_classes, epsilon)
     if kind == UNIFORM_RR:

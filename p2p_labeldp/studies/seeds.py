@@ -1,4 +1,4 @@
-"""Seeds as users give them."""
+"""Converts the ``seed`` and ``random_state`` arguments of the Python functions to integers."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ Seed: TypeAlias = int | np.random.Generator | np.random.RandomState | None
 
 
 def seed_of(given: Seed, field: str = "seed") -> int | None:
-    """The number behind a seed.
+    """Returns the seed as an integer, drawing one if a generator is given. None stays None.
 
     Raises:
-        ConfigurationError: Something else is given.
+        ConfigurationError: The value has another type or is out of range.
     """
     if isinstance(given, np.random.Generator):
         return int(given.integers(2**63))

@@ -83,7 +83,7 @@ class Simulated(Tabular):
         return self.noisy.counts
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
-        """Most probable class of each row.
+        """Returns the most probable class of each row.
 
         Args:
             X: Features, shape (m, d), encoded as for the training. The columns of a frame are found by their names.
@@ -107,20 +107,21 @@ class Simulated(Tabular):
         return float(np.mean(np.array(true) == np.array(predicted)))
 
     def frame(self) -> pd.DataFrame:
-        """A row for each cluster."""
+        """Returns a data frame with a row for each cluster."""
         return frame_of(msgspec.structs.asdict(cluster) for cluster in self.result.clusters)
 
     def __repr__(self) -> str:
         reported, sizes = self.result.outcomes.get("reported", 0), [cluster.size for cluster in self.result.clusters]
-        said = f"{reported} of {self.result.peers} peers reported"
+        text = f"{reported} of {self.result.peers} peers reported"
         if self.result.views:
-            said += (
-                f", in {len(sizes)} clusters of {min(sizes)} to {max(sizes)}\nepsilon {places_up(self.epsilon)} at"
+            text += (
+                f", in {len(sizes)} cluster{'s' * (len(sizes) != 1)} of {min(sizes)} to {max(sizes)}\n"
+                f"epsilon {places_up(self.epsilon)} at"
                 f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
             )
         if self.result.seed is not None:
-            said += "\nNo privacy: the random values come from a known seed."
-        return said
+            text += "\nNo privacy: the random values come from a known seed."
+        return text
 
     def _view(self, name: str) -> ViewResult:
         for view in self.result.views:
@@ -163,8 +164,8 @@ def simulate(
         test_size: Share of rows that measure the model. Their labels are not protected.
         model: A key of ``p2p_labeldp.learning.erm.MODELS``.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
-        seed: A number or a NumPy generator makes the round repeatable, and void of privacy. None takes random values of
-            the operating system.
+        seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
+            operating system.
         labels: Whether predictions are ``text``, or as the labels were given: numbers, for example.
 
     Raises:
@@ -242,7 +243,7 @@ def _account_of(done: experiment.Run, *, seeded: bool) -> Accountant | None:
 
 
 def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
-    """Each class as ``y`` has it, otherwise as ``classes`` has it."""
+    """Returns the value of each class as it occurs in ``y``, or as in ``classes`` if ``y`` lacks that class."""
     given = np.asarray(y)
     known = {_spelling(value): value for value in [*(classes or label_space.classes), *given.tolist()]}
     values = np.array([known[_spelling(name)] for name in label_space.classes])
@@ -250,7 +251,7 @@ def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | 
 
 
 def _spelling(value: object) -> str:
-    """One text for all spellings of a class, as tables are read: 1 and 1.0, Yes and yes."""
+    """Normalises a label as the table reader does, so that 1 equals 1.0 and Yes equals yes."""
     text = " ".join(str(value).split()).casefold()
     try:
         return f"{float(text):.15g}"

@@ -149,7 +149,7 @@ def signed(tmp_path, capsys):
         ({"later": 58.0}, "within 58 s; create a new manifest; delete the round key next to the old one\n"),
         ({"later": -90.0}, "s ago, but peers must join within 58 s; create a new manifest\n"),
         ({"round-key": "00" * 32}, "--manifest: the round key next to the manifest belongs to another round"),
-        ({"round-key": "none"}, "is no round key"),
+        ({"round-key": "none"}, "is not a round key"),
     ],
 )
 def test_manifest_that_the_learner_cannot_use_is_refused_and_its_key_kept(

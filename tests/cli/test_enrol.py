@@ -65,7 +65,7 @@ def test_peer_accepts_only_its_own_enrolment(made, capsys):
     (directory / "e.json").write_text('{"features": [1.0], "label": "a"}')
     peer = ["peer", str(directory / "e.json"), "--key", str(directory / "alice.key"), "--classes", "a,b"]
     peer += ["--listen", "127.0.0.1:7801", "--learner", LEARNER]
-    for file, why in (("none", "can't be read"), ("garbage", "is no enrolment"), ("bob.enrolment", "of peer")):
+    for file, why in (("none", "can't be read"), ("garbage", "is not an enrolment"), ("bob.enrolment", "of peer")):
         assert f"--enrolment: '{directory / file}' {why}" in complaint(
             capsys, [*peer, "--enrolment", str(directory / file)]
         ).replace("is the enrolment of peer", "of peer")

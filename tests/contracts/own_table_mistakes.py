@@ -9,7 +9,7 @@ MISTAKES = [
     (NAMED[:2], "--label: missing; name the column whose values are to be protected"),
     (("iris", *NAMED), "--csv: given together with 'iris'; leave one"),
     ((*NAMED[:3], "outcom"), "--label: no column 'outcom'; did you mean 'outcome'?"),
-    ((*NAMED[:3], "bmi"), "--label: column 'bmi' has 95 different values, so it is no class; make ranges of it first"),
+    ((*NAMED[:3], "bmi"), "--label: column 'bmi' has 95 different values, too many for classes; make ranges of it"),
     (("--csv", "none.csv", "--label", "outcome"), "--csv: 'none.csv' can't be read: No such file"),
     (("--csv", "one.csv", "--label", "outcome"), "--label: column 'outcome' says 'ill' in every row; two classes or"),
     (

@@ -143,18 +143,18 @@ def reported_askers(seed=SEED):
     free = scenario.ScenarioRun(drawn)
     free.verdict()
     asks = collections.defaultdict(list)
-    for fact in free._facts:
+    for fact in free._events:
         if isinstance(fact, Answered) and fact.asker != fact.peer:
             asks[fact.peer].append(fact.at)
     mate, times = max(asks.items(), key=lambda item: len(item[1]))
     assert len(times) > 2
     amid = (times[0] + times[1]) / 2
-    end = min(fact.at for fact in free._facts if isinstance(fact, Ready))
+    end = min(fact.at for fact in free._events if isinstance(fact, Ready))
     stop = Stop(party=mate, start=amid, seconds=end + 0.5 - amid)
     hostile = scenario.ScenarioRun(dataclasses.replace(drawn, faults=(stop,)))
     hostile.verdict()
-    ready = {fact.peer for fact in hostile._facts if isinstance(fact, Ready)}
-    mates = {fact.peer: fact.mate for fact in hostile._facts if isinstance(fact, Asked)}
-    ends = {fact.peer: (fact.outcome, fact.reason) for fact in hostile._facts if isinstance(fact, Ended)}
+    ready = {fact.peer for fact in hostile._events if isinstance(fact, Ready)}
+    mates = {fact.peer: fact.mate for fact in hostile._events if isinstance(fact, Asked)}
+    ends = {fact.peer: (fact.outcome, fact.reason) for fact in hostile._events if isinstance(fact, Ended)}
     askers = [peer for peer, asked in mates.items() if asked == mate and peer != mate]
     return int(mate in ready), sum(ends[peer] == REPORTED for peer in askers)

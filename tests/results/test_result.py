@@ -92,7 +92,7 @@ def test_a_saved_result_is_read_unchanged():
     "text", ["", "[]", "{}", '{"peers": 3}', to_json(RESULT).replace('"peers": 3', '"peers": "x"')]
 )
 def test_invalid_results_are_refused(text):
-    with pytest.raises(ConfigurationError, match=r"^result\.json: no result of a run"):
+    with pytest.raises(ConfigurationError, match=r"^result\.json: not the result of a run"):
         from_json(text)
 
 

@@ -64,7 +64,7 @@ def test_damaged_later_and_mixed_files_are_named(tmp_path):
     assert "later version" in refused(tmp_path)
     reading = json.loads(whole[0])
     columns.write_text(json.dumps(reading | {"columns": reading["columns"][:3]}))
-    assert "two runs" in refused(tmp_path)
+    assert "different runs" in refused(tmp_path)
     columns.write_text("{}")
     assert "cannot be read" in refused(tmp_path)
 

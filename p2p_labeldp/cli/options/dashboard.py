@@ -67,7 +67,7 @@ def dashboard_at(
         say: Called with a line that contains the page's address.
 
     Raises:
-        ConfigurationError: The value is no address, or the address is in use or not one of this computer.
+        ConfigurationError: The value is not an address, or the address is in use or not one of this computer.
     """
     if place is None:
         return nullcontext()

@@ -34,7 +34,7 @@ TABLES = (
     *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
     *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
 )
-"""How names of tables end. A first argument that ends so is a table and no configuration."""
+"""File name suffixes of tables. An argument with such a suffix is read as a table, not as a configuration."""
 
 Configuration = Annotated[
     str | None,
@@ -46,22 +46,22 @@ Configuration = Annotated[
 ]
 Csv = Annotated[str | None, typer.Option(metavar="FILE", help="A table of your own, of any kind, with a header line.")]
 Label = Annotated[str | None, typer.Option(metavar="COLUMN", help="The column whose values are protected.")]
-Classes = Annotated[str | None, typer.Option(metavar="A,B", help="Its classes. Default: those in the column.")]
+Classes = Annotated[str | None, typer.Option(metavar="A,B", help="Label classes. Default: those in the column.")]
 LeaveOut = Annotated[
-    list[str] | None, typer.Option(metavar="COLUMN", help="A column that is no feature; may be repeated.")
+    list[str] | None, typer.Option(metavar="COLUMN", help="Do not use this column as a feature; may be repeated.")
 ]
 Keep = Annotated[
     list[str] | None,
-    typer.Option(metavar="COLUMN", help="A feature though it looks like an identifier; may be repeated."),
+    typer.Option(metavar="COLUMN", help="Use this column even if it looks like an identifier; may be repeated."),
 ]
-Separator = Annotated[str | None, typer.Option(metavar="C", help="Between fields. Default: found out.")]
-Decimal = Annotated[str | None, typer.Option(metavar=".|,", help="Decimal sign. Default: found out.")]
-Encoding = Annotated[str | None, typer.Option(metavar="NAME", help="Of the file. Default: found out.")]
+Separator = Annotated[str | None, typer.Option(metavar="C", help="Field separator. Default: detected.")]
+Decimal = Annotated[str | None, typer.Option(metavar=".|,", help="Decimal sign. Default: detected.")]
+Encoding = Annotated[str | None, typer.Option(metavar="NAME", help="Text encoding. Default: detected.")]
 Read = Annotated[
     list[str] | None,
     typer.Option(
         metavar="COLUMN:TEXT=READING",
-        help="How a text is read; no READING: it is missing. COLUMN:number or COLUMN:category is for all of a column.",
+        help="Read TEXT as READING, or as missing if that is empty. COLUMN:number or COLUMN:category sets the type.",
     ),
 ]
 Sheet = Annotated[str | None, typer.Option(metavar="NAME", help="Sheet of a workbook. Default: the one with a table.")]
@@ -127,14 +127,14 @@ def asked(
     read: list[str] | None = None,
     sheet: str | None = None,
 ) -> Subject:
-    """Checks the options, which are the arguments, without reading data.
+    """Checks the command's options and returns the configuration that they select. Reads no data.
 
     Raises:
         ConfigurationError: Options exclude each other, or a value is out of range.
     """
     from p2p_labeldp import config
 
-    told: dict[str, Any] = {
+    table_options: dict[str, Any] = {
         "label": label,
         "classes": None if classes is None else [name.strip() for name in classes.split(",")],
         "leave_out": leave_out or None,
@@ -157,7 +157,7 @@ def asked(
     changes += [f"{key}={value}" for key, value in typed.items()]
     fixed = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
     if csv is None:
-        given = next((name for name, value in told.items() if value is not None), None)
+        given = next((name for name, value in table_options.items() if value is not None), None)
         if given is not None:
             raise ConfigurationError("given without --csv; add --csv FILE", field=f"--{given.replace('_', '-')}")
         with renaming_field(options):
@@ -172,14 +172,14 @@ def asked(
         raise ConfigurationError(
             f"missing; name the column whose values are to be protected{_columns_of(csv)}", field="--label"
         )
-    data = {"csv": csv, **{name: value for name, value in told.items() if value is not None}}
+    data = {"csv": csv, **{name: value for name, value in table_options.items() if value is not None}}
     with renaming_field(options):
         chosen = config.from_mapping({"data": data, "clusters": {"count": 1}}, changes)
     return Subject(title=csv, config=chosen, own=True, fixed=fixed, seed=seed, options=options)
 
 
 def _columns_of(csv: str) -> str:
-    """The columns of a table, for an error message; empty if it cannot be read."""
+    """Returns the columns of a table, for an error message; empty if it cannot be read."""
     from p2p_labeldp.data import user_tables
 
     try:
@@ -194,17 +194,17 @@ def _options(*, own: bool, typed: Mapping[str, Any], overrides: Sequence[str]) -
 
     A key that was given with ``--set`` keeps its own name.
     """
-    said = {override.partition("=")[0].strip() for override in overrides}
+    overridden = {override.partition("=")[0].strip() for override in overrides}
     known = {**OF_A_TABLE, **OF_BOTH} if own else {}
     return {
         **OF_ROUNDS,
-        **{key: option for key, option in known.items() if key not in said},
+        **{key: option for key, option in known.items() if key not in overridden},
         **{key: OF_BOTH[key] for key in typed},  # they are applied last
     }
 
 
 def separator_of(text: str | None) -> str | None:
-    """A tab is hard to type."""
+    """Checks the option ``--separator`` and returns its character. A tab can be given as the word ``tab``."""
     if text is not None and text not in (",", ";", "|", "\t", "\\t", "tab"):
         raise ConfigurationError(f"{text!r} given; one of , ; | tab is possible", field="--separator")
     return "\t" if text in ("\\t", "tab") else text

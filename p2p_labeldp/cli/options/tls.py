@@ -52,7 +52,7 @@ def bind_of(address: str | None) -> str | None:
     """Checks the option ``--bind`` and returns it.
 
     Raises:
-        ConfigurationError: The value is no host name or IP address.
+        ConfigurationError: The value is not a host name or IP address.
     """
     if address is not None:
         from p2p_labeldp.protocol.address import authority

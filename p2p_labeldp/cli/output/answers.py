@@ -59,7 +59,7 @@ OPTIONS = {
 """Option that sets each parameter, for error messages."""
 
 MAX_CLUSTER_SIZE = 10**7
-"""Accounts of a cluster of this size take some seconds."""
+"""Largest cluster size that the commands accept. Computing its epsilon takes some seconds."""
 LEAST_FLIP = 1e-300
 
 
@@ -106,7 +106,7 @@ def check_size(size: int) -> int:
 
 
 def check_flip(flip: float) -> float:
-    """Returns the flip probability unless products with it would lose digits. The library checks its other limits."""
+    """Refuses a positive flip probability so small that products with it underflow. The library checks the rest."""
     if 0 < flip < LEAST_FLIP:
         raise ConfigurationError(f"{flip} given; 0, or at least {LEAST_FLIP}, is possible", field="flip_probability")
     return flip
@@ -120,12 +120,12 @@ def check_colluders(colluders: int, size: int) -> int:
 
 
 def to_json(record: Mapping[str, Any]) -> str:
-    """One line; an infinity is the string ``inf``, as in a run's result, and NaN is no answer."""
+    """Returns the record as one line of JSON. Infinity becomes the string ``inf``, and NaN raises an error."""
     return json_text.dumps(record)
 
 
 def answer(record: Mapping[str, Any], *tables: RenderableType, as_json: bool) -> None:
-    """Prints the record as JSON, or else the tables, which show the same."""
+    """Prints the record as JSON if ``as_json`` is set. Otherwise prints the tables, which have the same content."""
     if as_json:
         typer.echo(to_json(record))
         return

@@ -43,7 +43,7 @@ LOGGED: dict[str, tuple[str, ...]] = {
     "Ended": ("outcome", "reason"),
     "Traffic": ("messages", "bytes"),
 }
-"""Fields that are written of each event. Other events are not written."""
+"""Names of the logged fields, by type of event. Events of other types are not logged."""
 
 
 class JsonLines(logging.Handler):

@@ -1,4 +1,4 @@
-"""Writes a new file. It has its final permissions from the start, so that nobody else can ever read a secret."""
+"""Writes a new file. It has its final permissions from the start, so that no other user can ever read a secret."""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ COUNTED = {
 SECONDS_BETWEEN_LINES = 5.0
 SECONDS_BETWEEN_UPDATES = 0.1
 SECONDS_UNNOTICED, SECONDS_BETWEEN_REMINDERS = 2.0, 10.0
-"""Times of progress lines in a step that has no events to count."""
+"""Seconds until a long step prints its first progress line, and seconds between its further lines."""
 
 
 class ProgressLine:
@@ -95,21 +95,21 @@ class Several:
     """Passes progress on to several receivers. None is skipped."""
 
     def __init__(self, *told: Progress | None) -> None:
-        self._told = [one for one in told if one is not None]
+        self._receivers = [one for one in told if one is not None]
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """Passes on that the round begins."""
-        for one in self._told:
+        for one in self._receivers:
             one.playing(peers=peers, clusters=clusters, engine=engine, pace=pace)
 
     def happened(self, fact: Event) -> None:
         """Passes an event on."""
-        for one in self._told:
+        for one in self._receivers:
             one.happened(fact)
 
     def learning(self) -> None:
         """Passes on that the round is over."""
-        for one in self._told:
+        for one in self._receivers:
             one.learning()
 
 

@@ -61,7 +61,7 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
 
 
 def _say(findings: Iterable[Finding], *, local: bool) -> None:
-    """Prints findings. Those that depend on single labels are for the screen only, and for ``local`` output."""
+    """Prints notes about a table. Notes that depend on labels are marked as not private, and need ``local``."""
     for finding in findings:
         if not finding.reads_labels:
             typer.echo(f"note: {finding.text}", err=True)
@@ -70,7 +70,7 @@ def _say(findings: Iterable[Finding], *, local: bool) -> None:
 
 
 def _unsettled(exc: UnsettledTable) -> ConfigurationError:
-    """Prints all questions about a table and returns an error that sums them up. A single question is the error."""
+    """Returns the error for a table with open questions. Several questions are printed, and the error counts them."""
     questions = exc.questions
     _say((finding for finding in exc.findings if not finding.open), local=True)
     if len(questions) == 1:
@@ -92,8 +92,8 @@ def sentence(found: Suggestion, *, noise: bool) -> str:
     members = f"{least}" if least == most else f"{least} to {most}"
     flips = " to ".join(f"{flip:.5g}" for flip in sorted(set(found.flips)))
     text = (
-        f"suggestion, made without looking at labels: --clusters {found.count}, merged to {len(found.sizes)} clusters"
-        f" of {members} members"
+        f"suggestion, made without looking at labels: --clusters {found.count}, merged to {len(found.sizes)}"
+        f" cluster{'s' * (len(found.sizes) != 1)} of {members} members"
     )
     if not noise:
         return text
@@ -104,7 +104,7 @@ def sentence(found: Suggestion, *, noise: bool) -> str:
 
 
 def to_json(found: Suggestion, *, noise: bool, columns: Sequence[ColumnSummary] = ()) -> str:
-    """The suggestion, and how the table's columns are read, as one JSON object."""
+    """Returns the suggestion, and how the table's columns are read, as one JSON object."""
     flips = list(found.flips) if noise else None
     read = [dataclasses.asdict(column) for column in columns]
     return json.dumps({"clusters": found.count, "sizes": list(found.sizes), "flips": flips, "columns": read})

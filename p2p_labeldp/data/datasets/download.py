@@ -25,7 +25,7 @@ TIMEOUT_SECONDS = 30
 
 
 def nobody_listens(line: str) -> None:
-    """Progress that nobody watches."""
+    """Ignores a line of progress."""
 
 
 def fetch(
@@ -99,7 +99,7 @@ def _from_sources(
 
 
 def _download(url: str, path: Path) -> Path:
-    """Downloads one file and returns its content."""
+    """Downloads one file and returns its path."""
     import pooch
     import requests
 
@@ -125,7 +125,7 @@ def _whole(path: Path, file: DataFile) -> bytes:
     try:
         return read(path, most=file.size + 1)
     except (EOFError, zlib.error, OSError) as exc:
-        raise TransportError("the download is truncated or no gzip file") from exc
+        raise TransportError("the download is truncated or not a valid gzip file") from exc
 
 
 def _compare(file: DataFile, content: bytes) -> None:
@@ -149,7 +149,7 @@ def _unpacked(wanted: ImageSet, missing: list[DataFile], archive: Path, home: Pa
                 ready.append(scratch / file.name)
                 ready[-1].write_bytes(content)
     except (tarfile.TarError, EOFError, zlib.error) as exc:
-        raise TransportError("the download is truncated or no archive") from exc
+        raise TransportError("the download is truncated or not a valid archive") from exc
     except KeyError as exc:
         raise TransportError(f"lacks a file: {exc.args[0]}") from exc
     folder.mkdir(exist_ok=True)

@@ -35,10 +35,10 @@ def idx(content: bytes, name: str) -> Bytes:
 
 def idx_pair(images: bytes, labels: bytes, names: tuple[str, str], num_classes: int) -> tuple[Bytes, Bytes]:
     """Returns rows of pixels, shape (n, d), and their labels, shape (n,)."""
-    pixels, told = idx(images, names[0]), idx(labels, names[1])
-    if pixels.ndim != 3 or told.ndim != 1 or len(pixels) != len(told) or not len(told):
-        raise _unfit(names[0], f"shape {pixels.shape} with labels of shape {told.shape}")
-    return pixels.reshape(len(pixels), -1), _checked(told, names[1], num_classes)
+    pixels, indices = idx(images, names[0]), idx(labels, names[1])
+    if pixels.ndim != 3 or indices.ndim != 1 or len(pixels) != len(indices) or not len(indices):
+        raise _unfit(names[0], f"shape {pixels.shape} with labels of shape {indices.shape}")
+    return pixels.reshape(len(pixels), -1), _checked(indices, names[1], num_classes)
 
 
 def cifar_batch(content: bytes, name: str, num_classes: int) -> tuple[Bytes, Bytes]:

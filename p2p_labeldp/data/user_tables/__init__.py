@@ -3,14 +3,14 @@
 A file becomes text first, then decisions, then numbers:
 
 - ``table_files``: a file of any kind; ``file_kinds`` unpacks it, ``csv_reader``, ``workbooks`` and ``statistics_files``
-  read it, ``table_layout`` finds the header, ``other_lines`` leaves out what is no row
-- ``feature_columns`` and ``label_column``: what each column means, and what only its owner can say
+  read it, ``table_layout`` finds the header, ``other_lines`` removes totals and footnotes
+- ``feature_columns`` and ``label_column``: decide how each column is read, or ask the user
 - ``column_readings``: these decisions as a record that can be saved and applied to other rows
 - ``disclosure_warnings``: what the table may reveal
-- ``table``: all of it
+- ``table``: combines these steps
 
-A table that is misread makes a guarantee about something else. So what changes a value is said, and what is uncertain
-is asked.
+A guarantee is of no use if the table was misread. So every changed value gets a note, and every ambiguity becomes a
+question to the user.
 """
 
 from p2p_labeldp.data.user_tables.column_readings import NewRows, TableReading

@@ -1,4 +1,4 @@
-"""Columns of a few different texts."""
+"""Reads a column with few distinct texts as a categorical feature."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ MAX_CATEGORIES = 20
 _DATE = re.compile(r"(\d{1,4}[./-]\d{1,2}[./-]\d{1,4}|\d{1,2}\.? ?[^\W\d]{3,9}\.?,? \d{2,4})([ T].*)?")
 _ISO = re.compile(r"\d{4}-\d\d-\d\d.*")
 MOST_TEXTS = 1000
-"""Different texts, beyond which no spellings are compared: so many are no categories, however they are spelled."""
+"""Maximum number of distinct texts whose spellings are compared. A column with more is not categorical."""
 
 
 def category_column(column: Column, *, hint: str = "") -> Decision:
@@ -25,11 +25,11 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
         column: The column.
         hint: Appended to the note of a column that is left out.
     """
-    said = column.choice.texts
+    replacements = column.choice.texts
     counts: dict[str, int] = {}
     for code in np.flatnonzero(column.present).tolist():
         text = column.cells.texts[code]
-        text = said.get(text, text)
+        text = replacements.get(text, text)
         counts[text] = counts.get(text, 0) + int(column.counts[code])
     same, unsure = merged(counts) if len(counts) <= MOST_TEXTS else ({}, [])
     for text, meant in same.items():
@@ -52,7 +52,7 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     reading = CategoryColumn(
         name=column.name,
         categories=(*categories, "missing") if column.missing else categories,
-        texts={**same, **{text: same.get(meant, meant) for text, meant in said.items()}},
+        texts={**same, **{text: same.get(meant, meant) for text, meant in replacements.items()}},
         gaps=column.missing > 0,
     )
     return Decision(

@@ -1,4 +1,4 @@
-"""Cells of one column: its different texts, and which row holds which.
+"""Stores a column with dictionary encoding: its distinct texts, and an index into them for each row.
 
 A table repeats its texts: half a million rows may hold two sexes and ninety ages. A decision about a text is
 made once, and each row looks it up.
@@ -26,8 +26,8 @@ class Cells(Sequence[str]):
     Args:
         texts: The different texts, each once.
         codes: Shape (n,). Position in ``texts`` of each row's text.
-        typed: Shape (len(texts),). Which texts are numbers by the file's own word, as in a workbook. Their decimal sign
-            is a point. None if the file holds text only.
+        typed: Shape (len(texts),). Marks the texts that the file stores as numbers, as a workbook does. Their decimal
+            sign is a point. None if the file holds text only.
     """
 
     __slots__ = ("_plain", "codes", "texts", "typed")
@@ -76,11 +76,11 @@ class Cells(Sequence[str]):
         return self._plain
 
     def counts(self) -> npt.NDArray[np.int64]:
-        """Number of rows of each text, in the order of ``texts``."""
+        """Returns the number of rows of each text, in the order of ``texts``."""
         return np.bincount(self.codes, minlength=len(self.texts))
 
     def rows(self, kept: npt.NDArray[Any]) -> Cells:
-        """The column with some rows only, and without the texts that no row holds any more."""
+        """Returns the column with only the rows that ``kept`` selects. Texts that no longer occur are dropped."""
         codes = self.codes[kept]
         used = np.bincount(codes, minlength=len(self.texts)) > 0
         if used.all():
@@ -102,7 +102,7 @@ class Encoder:
         self._parts.append(np.fromiter(map(self._codes.__getitem__, cells), dtype=np.int32, count=len(cells)))
 
     def cells(self) -> Cells:
-        """The whole column. Its texts are cleaned (``cleaned``), and those that then agree are one."""
+        """Returns the complete column. Texts are cleaned, and texts that become equal are merged."""
         codes = np.concatenate(self._parts) if self._parts else np.zeros(0, dtype=np.int32)
         raw = list(self._codes)
         typed = None
@@ -131,7 +131,7 @@ def _is_number(value: object) -> bool:
 
 
 def cleaned(text: str) -> str:
-    """A text without what no reader can see: spaces at its ends, null characters, zero-width characters.
+    """Removes invisible characters from a text: spaces at its ends, null characters and zero-width characters.
 
     Accents typed as characters of their own are joined to their letters (Unicode's form NFC).
     """
@@ -145,7 +145,7 @@ _UNSEEN = dict.fromkeys((0x0, 0xAD, 0x200B, 0x200E, 0x200F, 0x2060, 0xFEFF))
 
 
 def plain(value: object) -> str:
-    """A typed cell as text: 5.0 is '5', a date without a time has none, and nothing is ''."""
+    """Converts a typed cell to text. 5.0 becomes '5', a date loses the time 00:00:00, and None and NaN become ''."""
     if value is None or value != value:
         return ""
     if isinstance(value, bool):

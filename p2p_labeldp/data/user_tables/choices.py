@@ -1,4 +1,4 @@
-"""The choices of a table's owner, and the columns that they are about."""
+"""The user's options for reading a table, and the lookup of the columns that they name."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ KINDS = ("number", "category")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Choices:
-    """What the owner of a table says about it. What is not given is detected.
+    """The user's options for reading a table. Settings that are not given are detected.
 
     Args:
         classes: The classes, in order.
@@ -42,7 +42,7 @@ class Choices:
 
 @dataclass(slots=True, kw_only=True)
 class ColumnChoice:
-    """What ``Choices.read`` says about one column.
+    """The entries of ``Choices.read`` for one column, parsed.
 
     Args:
         kind: ``number`` or ``category``; None if it is to be detected.
@@ -76,7 +76,7 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
 
 
 def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
-    """What ``Choices.read`` says, by column.
+    """Parses the entries of ``Choices.read`` and groups them by column.
 
     Raises:
         ConfigurationError: An entry has another form, or names no column.

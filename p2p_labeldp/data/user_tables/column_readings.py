@@ -34,23 +34,23 @@ MISSING_NUMBERS = frozenset({
     *("unknown", "missing", "not known", "not available", "not recorded", "n.a.", "unbekannt", "fehlt", "fehlend"),
     *("keine angabe", "k.a.", "k. a.", "inconnu", "desconocido", "sconosciuto"),
 })  # fmt: skip
-"""Words that only a missing value can mean among numbers, in lower case. Among words they can be a category."""
+"""Words that mean a missing value in a numeric column, in lower case. In a text column they can be a category."""
 
 _PLAIN_GAPS = frozenset(text for text in MISSING if not text.strip(".-"))
 
 Floats: TypeAlias = npt.NDArray[np.float64]
 MAX_NAMED = 10  # texts of one column that are named
 UNKNOWN = float(np.inf)
-"""Marks a text that the reading does not know. No feature has this value."""
+"""Placeholder for a cell that cannot be converted. No real feature has this value."""
 
 
 def is_missing(cell: str) -> bool:
-    """Whether a cell of a feature holds no value."""
+    """Returns whether a cell of a feature holds no value."""
     return len(cell) < 8 and cell.lower() in MISSING
 
 
 def missing_texts(cells: Cells, said: Mapping[str, str] = MappingProxyType({})) -> npt.NDArray[np.bool_]:
-    """Returns which of ``cells.texts`` mean a missing value. ``said`` has the owner's readings of single texts."""
+    """Marks which of ``cells.texts`` mean a missing value. ``said`` has the user's replacements for single texts."""
     if said or not cells.plain:
         gaps = [said[text] == "" if text in said else is_missing(text) for text in cells.texts]
         return np.array(gaps, dtype=np.bool_)
@@ -82,7 +82,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         return (self.name, f"{self.name} missing") if self.marked else (self.name,)
 
     def values(self, cells: Cells) -> Floats:
-        """One number for each of ``cells.texts``: NaN if missing, ``UNKNOWN`` if it is no number."""
+        """Returns one number for each of ``cells.texts``: NaN if missing, ``UNKNOWN`` if it is no number."""
         if cells.plain and not self.texts and (self.decimal != "," or cells.typed is None):
             fast = _plain_values(cells.texts, self.decimal)
             if fast is not None:
@@ -112,11 +112,11 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         return UNKNOWN if read is None else read.value
 
     def columns(self, cells: Cells, values: Floats | None = None) -> list[Floats]:
-        """Values of each feature, shape (n,) each; ``UNKNOWN`` where a text is no number.
+        """Returns the values of each feature, shape (n,) each; ``UNKNOWN`` where a text is no number.
 
         Args:
             cells: The column.
-            values: What ``values`` gave for it, if known.
+            values: Result of the method ``values`` for this column, if it is already known.
         """
         values = self.values(cells) if values is None else values
         gaps = np.isnan(values)
@@ -125,7 +125,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
 
 
 def _plain_values(texts: list[str], decimal: str) -> Floats | None:
-    """Values of texts that are all plain numbers or empty; None if some are not."""
+    """Returns the values of texts that are all plain numbers or empty; None if some are not."""
     if decimal == "," and any("." in text for text in texts):
         return None
     try:
@@ -157,7 +157,7 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         return tuple(f"{self.name}={category}" for category in self.categories[first:])
 
     def places(self, cells: Cells) -> npt.NDArray[np.int64]:
-        """Category of each of ``cells.texts``, by its place; -1 if it is none."""
+        """Returns the index of the category of each of ``cells.texts``, or -1 for an unknown text."""
         place = {category: i for i, category in enumerate(self.categories)}
         missing = len(self.categories) - 1 if self.gaps else -1
         # New rows can have further spellings. Where case tells categories apart, only the exact text counts.
@@ -169,7 +169,7 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         return np.array(found, dtype=np.int64)
 
     def columns(self, cells: Cells) -> list[Floats]:
-        """Values of each feature, shape (n,) each; ``UNKNOWN`` where a text is no category."""
+        """Returns the values of each feature, shape (n,) each; ``UNKNOWN`` where a text is no category."""
         places = self.places(cells)
         first = 1 if len(self.categories) == 2 else 0
         return [
@@ -183,7 +183,7 @@ ColumnReading: TypeAlias = NumberColumn | CategoryColumn
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NewRows:
-    """Other rows, read as the rows of the training table were.
+    """Features of new rows, converted by the same rules as the training table.
 
     Args:
         features: Shape (m, d). Only rows that can be scored.
@@ -197,7 +197,7 @@ class NewRows:
 
 
 class TableReading(msgspec.Struct, frozen=True, kw_only=True):
-    """How a whole table was read.
+    """Rules that convert the columns of a table to features. They are saved with the model.
 
     Args:
         label: Name of the label column. New rows need no such column.
@@ -255,7 +255,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
         return NewRows(features=matrix[known], kept=np.flatnonzero(known), problems=tuple(problems))
 
     def _decimal_signs(self, columns: Mapping[str, Cells], given: str | None) -> dict[str, str]:
-        """The decimal signs of columns that are written in another way than in the training table."""
+        """Returns the decimal sign of the new table's numeric columns; empty if it is neither given nor evident."""
         numbers = {column.name: columns[column.name] for column in self.columns if isinstance(column, NumberColumn)}
         if given is None:
             seen = [signs(cells.texts) for cells in numbers.values() if cells.typed is None]
@@ -271,12 +271,12 @@ def _loose(name: str) -> str:
 
 
 def _unknown_texts(column: ColumnReading, cells: Cells, unknown: npt.NDArray[np.bool_], rows: Rows) -> list[str]:
-    """One sentence for each text that cannot be read, with the first lines that hold it."""
+    """Returns one sentence for each text that cannot be read, with the first lines that hold it."""
     what = "is no number" if isinstance(column, NumberColumn) else "was not in the training table"
-    said = []
+    sentences = []
     for code in np.unique(cells.codes[unknown])[:MAX_NAMED].tolist():
         places = np.flatnonzero(cells.codes == code)
         lines = ", ".join(rows.place(int(row)) for row in places[:5]) + (", ..." if len(places) > 5 else "")
         text = cells.texts[code]
-        said.append(f"{column.name} {text[:40]!r} {what}: {lines}" if text else f"{column.name} is empty: {lines}")
-    return said
+        sentences.append(f"{column.name} {text[:40]!r} {what}: {lines}" if text else f"{column.name} is empty: {lines}")
+    return sentences

@@ -44,7 +44,7 @@ def read(path: str | Path, *, encoding: str | None = None, separator: str | None
     """
     found = content(path)
     if found.kind != "text":
-        raise ConfigurationError(f"{str(path)!r} is no text file", field=FIELD)
+        raise ConfigurationError(f"{str(path)!r} is not a text file", field=FIELD)
     return parse(found.data, encoding=encoding, separator=separator)
 
 
@@ -83,7 +83,7 @@ def _lines(data: bytes, encoding: str) -> Iterator[str]:
 
 
 def _separator(sample: list[str], given: str | None, label: str | None) -> tuple[str, Header]:
-    """The separator that makes a table of the first lines, and the header that it gives."""
+    """Detects the separator from the first lines, and returns it with the header."""
     found: dict[str, tuple[tuple[bool, int, int], Header]] = {}
     troubles: list[ConfigurationError] = []
     for candidate in [given] if given else [*SEPARATORS, " "]:
@@ -113,7 +113,7 @@ def _separator(sample: list[str], given: str | None, label: str | None) -> tuple
 
 
 def _sample_records(sample: list[str], separator: str) -> list[tuple[int, Record]]:
-    """The complete records of the first lines that are not empty."""
+    """Parses the first lines of a file. Returns the non-empty records with their line numbers."""
     records: list[tuple[int, Record]] = []
     parts = _parts(iter(sample), separator, 0)
     while True:
@@ -131,7 +131,7 @@ def _sample_records(sample: list[str], separator: str) -> list[tuple[int, Record
 
 
 def _parts(lines: Iterator[str], separator: str, skipped: int) -> Iterator[Part]:
-    """Records in parts, and the line on which each ends."""
+    """Parses the lines in batches. Yields the records of each batch, and the line on which each record ends."""
     limit = csv.field_size_limit(_MAX_CELL)
     reader = csv.reader(lines, delimiter=separator, strict=True, skipinitialspace=True)
     line = 0
@@ -159,5 +159,5 @@ def _parts(lines: Iterator[str], separator: str, skipped: int) -> Iterator[Part]
 
 
 def _breaks(cell: str) -> int:
-    """Line breaks within a field."""
+    """Counts the line breaks within a field."""
     return cell.count("\n") + cell.count("\r") - cell.count("\r\n")

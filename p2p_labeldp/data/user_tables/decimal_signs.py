@@ -1,4 +1,4 @@
-"""Whether a table writes one and a half as 1.5 or as 1,5.
+"""Detects whether a table has decimal points (1.5) or decimal commas (1,5).
 
 A text such as 4.100 can be a fraction or a thousand. Other texts of its column settle that, then other columns, then
 the separator of the file: programs put semicolons between fields where the comma is the decimal sign.
@@ -20,11 +20,11 @@ SAMPLE = 50  # different texts that show whether a column holds numbers
 def decimal_signs(
     columns: Mapping[str, Cells], *, given: str | None, separator: str
 ) -> tuple[dict[str, str], list[Finding]]:
-    """The decimal sign of each column, and what the owner of the table should know or answer.
+    """Returns the decimal sign of each column, and notes and questions for the user.
 
     Args:
         columns: The columns that can be features, by name.
-        given: The sign that the owner gives; None if it is to be detected.
+        given: The sign that the user gives; None if it is to be detected.
         separator: The character between the fields of the file.
     """
     if given is not None:
@@ -68,14 +68,16 @@ def _signs(cells: Cells) -> Signs:
 
 
 def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[Finding]]:
-    """Settles columns in which every comma and point can stand between thousands."""
+    """Infers the decimal sign from the field separator, for columns with only ambiguous numbers such as 4.100."""
     commas = next(((name, one.either_comma) for name, one in seen.items() if one.either_comma), None)
     points = next(((name, one.either_point) for name, one in seen.items() if one.either_point), None)
     if points and not commas:
         small = any(one.small for one in seen.values())
         if separator == "," or not small:  # whole numbers beside them would be thousands without a point
-            said = [] if separator == "," else _noted(points[0], seen[points[0]], ".", because="no value shows another")
-            return ".", said
+            notes = (
+                [] if separator == "," else _noted(points[0], seen[points[0]], ".", because="no value shows another")
+            )
+            return ".", notes
     elif points and commas and separator in (",", ";"):
         sign = "," if separator == ";" else "."
         because = f"{'semicolons' if separator == ';' else 'commas'} divide the fields"

@@ -1,4 +1,4 @@
-"""One column while its reading is decided, and the decision."""
+"""Input and result of the functions that decide how one column is read."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ Mask: TypeAlias = npt.NDArray[np.bool_]
 
 @dataclass(slots=True, kw_only=True)
 class Decision:
-    """What a column becomes.
+    """Result of examining one column: its features, or the reason why it has none.
 
     Args:
         summary: The column as ``look`` shows it.
         reading: How it becomes features; None if it is left out or a question is open.
         features: Values of the reading's features, shape (n,) each.
-        findings: What the owner of the table should know or answer.
+        findings: Notes and questions for the user.
     """
 
     summary: ColumnSummary
@@ -35,15 +35,15 @@ class Decision:
 
 
 class Column:
-    """One column and what is known about it.
+    """One column under examination, with the user's options for it and its number of missing values.
 
     Args:
         name: Its name.
         cells: Its cells.
-        rows: The table, for the places of rows.
+        rows: The table, for line numbers in messages.
         decimal: The decimal sign of the column; empty if it differs from text to text.
-        choice: What the owner says about it.
-        keep: Whether the owner says that it is a feature.
+        choice: The user's ``--read`` options for it.
+        keep: Whether the user named it with ``--keep``.
     """
 
     def __init__(self, name: str, cells: Cells, rows: Rows, *, decimal: str, choice: ColumnChoice, keep: bool) -> None:
@@ -58,20 +58,20 @@ class Column:
         self.missing = len(cells) - int(self.counts[self.present].sum())
 
     def place(self, code: int) -> str:
-        """Where the first row with a text is found."""
+        """Returns the location, such as "line 7", of the first cell that has the text with index ``code``."""
         return self.rows.place(int(np.argmax(self.cells.codes == code)))
 
     def how_often(self, codes: list[int]) -> str:
-        """In how many rows texts occur, in words."""
+        """Returns the number of rows that have one of these texts, as a phrase such as "3 rows"."""
         number = int(self.counts[codes].sum())
         return "1 row" if number == 1 else f"{number} rows"
 
     def note(self, text: str, *answer: str, open: bool = False) -> Finding:
-        """A finding about this column."""
+        """Returns a note or question about this column. ``answer`` has the options that would settle it."""
         return Finding(text=text, column=self.name, answer=answer, open=open)
 
     def read_as(self, what: str) -> tuple[str, str]:
-        """The option that reads a text, or the whole column, in another way."""
+        """Returns the arguments ``--read COLUMN:what`` for this column."""
         return "--read", f"{self.name}:{what}"
 
     def say_read(self, what: str) -> str:
@@ -79,7 +79,7 @@ class Column:
         return quoted(self.read_as(what))
 
     def left_out(self, why: str, *, hint: str = "") -> Decision:
-        """The column becomes no feature, with a note."""
+        """Returns the decision to leave this column out, with a note that gives the reason."""
         return Decision(
             summary=self.summary("left out", why=why), findings=[self.note(f"left out {self.name!r}: {why}{hint}")]
         )
@@ -93,7 +93,7 @@ class Column:
         missing: int = 0,
         why: str = "",
     ) -> ColumnSummary:
-        """The column as ``look`` shows it. ``missing`` counts texts that mean a missing value, without empty cells."""
+        """Returns the summary that ``look`` shows. ``missing`` is added to the column's count of missing cells."""
         low, high = extremes or (None, None)
         return ColumnSummary(
             name=self.name,

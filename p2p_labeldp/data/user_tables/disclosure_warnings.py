@@ -1,7 +1,7 @@
 """Warns about what a table may reveal.
 
 ``warnings`` looks at names and features only, so its lines can be published. ``diagnostics`` reads the labels too. Its
-lines are not private: they are for the screen of the table's owner and are stored nowhere.
+lines are not private: they are for the screen of the user and are stored nowhere.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from p2p_labeldp.data.user_tables.identifier_columns import is_numbered, words
 from p2p_labeldp.data.user_tables.rows import Rows
 
 TELLS = 0.98
-"""Share of rows whose label one column determines, from which the column is named."""
+"""A feature gets a warning if it alone predicts the label for at least this share of the rows."""
 _BINS = 32
-_MOST_ROWS = 50_000  # that are compared with their labels; more would not change a share of whole percents
+_MOST_ROWS = 50_000  # rows that are compared with their labels; enough for a share in whole percent
 _PERSON = re.compile(
     r"(?i)(patient|person|subject|user|customer|client|member|participant|case|student|employee|pat|fall|mrn|ssn|svnr)"
 )
@@ -28,36 +28,36 @@ _PERSONAL = re.compile(r"(?i)(name|mail|phone|telefon|address|adresse|street|str
 
 
 def warnings(rows: Rows, found: Features, *, label: str) -> list[str]:
-    """Warnings from names and features alone, one line each."""
-    said = []
+    """Returns privacy warnings about a table, one line each. They use column names and features, never labels."""
+    lines = []
     kept = set(found.source)
     for name in rows.names:
         if name != label and name in kept and (_PERSONAL.search(name) or _PLACE.search(words(name))):
-            said.append(f"{name!r} may identify a person, and features are public; --leave-out removes it")
+            lines.append(f"{name!r} may identify a person, and features are public; --leave-out removes it")
     stem = re.sub(r"[\W_]", "", label.casefold())
     for name in sorted(kept):
         if len(stem) > 2 and stem in re.sub(r"[\W_]", "", name.casefold()):
-            said.append(
+            lines.append(
                 f"{name!r} has the label's name in its name; if it reveals the label, no label is protected: remove it"
                 " with --leave-out"
             )
     most = max((_repeats(rows, name) for name in rows.names if name != label and _names_people(name)), default=(1, ""))
     if most[0] > 1:
-        said.append(
+        lines.append(
             f"{most[1]!r} repeats, up to {most[0]} rows for one value: the guarantee is for one row, and weaker for a"
             " person with several; keep one row for each person"
         )
-    same = _alike(found)
+    same = _repeated_rows(found)
     if same:
-        said.append(
+        lines.append(
             f"{same} row{'s have' if same > 1 else ' has'} the features of an earlier row: if they are about the same"
             " person, keep one of them, because each row releases a label"
         )
-    return said
+    return lines
 
 
-def _alike(found: Features) -> int:
-    """Number of rows whose features are those of an earlier row.
+def _repeated_rows(found: Features) -> int:
+    """Returns the number of rows whose features are those of an earlier row.
 
     Rows are compared by a 64-bit hash. With 5 million rows, two different ones agree with a probability below 1e-6.
     """
@@ -81,19 +81,19 @@ def diagnostics(
     step = -(-len(labels) // _MOST_ROWS)
     features, labels = features[::step], labels[::step]
     commonest = np.bincount(labels).max() / len(labels)
-    said = []
+    lines = []
     for name, column in zip(names, features.T, strict=True):
-        told = _told(column, labels)
-        if told >= TELLS and told - commonest > (1 - commonest) / 2:
-            said.append(
-                f"{name!r} alone tells the label of {told:.0%} of the rows: features are public, so these labels are"
-                " not protected; leave it out unless they may be public"
+        accuracy = _accuracy_alone(column, labels)
+        if accuracy >= TELLS and accuracy - commonest > (1 - commonest) / 2:
+            lines.append(
+                f"{name!r} alone tells the label of {accuracy:.0%} of the rows: features are public, so these labels"
+                " are not protected; leave it out unless they may be public",
             )
-    return said
+    return lines
 
 
-def _told(column: npt.NDArray[np.float64], labels: npt.NDArray[np.integer]) -> float:
-    """Share of rows whose label is the commonest one of their value, or of their range of values."""
+def _accuracy_alone(column: npt.NDArray[np.float64], labels: npt.NDArray[np.integer]) -> float:
+    """Returns the accuracy of predicting the label from this column alone, by the majority in each value or bin."""
     values, place = np.unique(column, return_inverse=True)
     bins = min(_BINS, max(2, len(labels) // 20))
     if len(values) > bins:

@@ -9,7 +9,7 @@ from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_LINE = 8 << 20
-"""Bytes in which a line must end. A row of 100,000 columns needs less than 2 million."""
+"""Maximum length of a line in bytes. A row of 100,000 columns needs less than 2 million."""
 _MARKS = {
     b"\xef\xbb\xbf": "utf-8-sig",
     b"\xff\xfe\x00\x00": "utf-32",
@@ -23,17 +23,17 @@ _PRINTED = bytes({9, 10, 12, 13, *range(32, 256)})  # all bytes except control c
 
 
 def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
-    """The name of the encoding, and a note if it is a guess.
+    """Returns the name of the encoding, and a note if it is a guess.
 
     A byte order mark or a pattern of zero bytes decides. Otherwise it is UTF-8 if all bytes fit, else Windows-1252,
     else Latin-1.
 
     Args:
         data: The whole file.
-        given: The encoding that the owner of the table gives.
+        given: The encoding that the user gives.
 
     Raises:
-        ConfigurationError: The file is no text, has an endless line, or has another encoding than the given one.
+        ConfigurationError: The file is not text, has an endless line, or has another encoding than the given one.
     """
     if given is not None:
         return _checked(data, given), []
@@ -51,7 +51,7 @@ def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
         candidates = ["utf-8", "cp1252", "latin-1"]
     name = next((name for name in candidates if _fits(data, name)), None)
     if name is None:
-        raise ConfigurationError("the file is no text; save the table as CSV (UTF-8) or as a workbook", field=FIELD)
+        raise ConfigurationError("the file is not text; save the table as CSV (UTF-8) or as a workbook", field=FIELD)
     guessed = name in ("cp1252", "latin-1")
     if guessed:
         _check_damage(data)
@@ -80,12 +80,12 @@ def _checked(data: bytes, given: str) -> str:
     except LookupError as exc:
         raise ConfigurationError(f"{given!r} given; there is no such encoding", field="data.encoding") from exc
     if not _fits(data, given):
-        raise ConfigurationError(f"{given!r} given; the file is in another one", field="data.encoding")
+        raise ConfigurationError(f"{given!r} given; the file has another encoding", field="data.encoding")
     return "utf-8-sig" if given.lower().replace("_", "-") in ("utf-8", "utf8") else given
 
 
 def _fits(data: bytes, name: str) -> bool:
-    """Whether all bytes can be decoded. Looks at one part after another, so no second copy is made."""
+    """Returns whether all bytes can be decoded. Looks at one part after another, so no second copy is made."""
     decoder = codecs.getincrementaldecoder(name)()
     for start in range(0, len(data), MAX_LINE):
         part = data[start : start + MAX_LINE]

@@ -1,4 +1,4 @@
-"""Decides how each column of a table is read. Labels are no argument.
+"""Decides how each feature column of a table is read. The decisions never depend on labels.
 
 A column of numbers stays one. Its gaps are filled with its median and marked in a column of their own. A column of a
 few texts becomes a 0/1 column for each text, or one column if there are two. Three kinds of columns are left out, each
@@ -44,13 +44,13 @@ MAX_FEATURES = 10_000
 
 @dataclass(slots=True, kw_only=True)
 class Features:
-    """What became of the columns.
+    """Features that were derived from a table's columns, with notes on how each column was read.
 
     Args:
         names: Names of the features, length d.
         columns: Their values, shape (n,) each.
         source: Name of the table's column that each feature came from.
-        notes: Remarks for the owner of the table, one line each.
+        notes: Remarks for the user, one line each.
         readings: How the columns are read that became features.
         summaries: How every column is read, the label excepted.
         findings: The notes, and the questions that are open.
@@ -71,7 +71,7 @@ class Features:
         self.source.append(source)
 
     def matrix(self) -> Floats:
-        """All features, shape (n, d)."""
+        """Returns all features, shape (n, d)."""
         return np.ascontiguousarray(np.stack(self.columns, axis=1))
 
 
@@ -89,7 +89,7 @@ def features(rows: Rows, *, label: str, choices: Choices) -> Features:
 
 
 def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
-    """As ``features``, with the open questions among the findings. Columns with a question are no features yet."""
+    """Reads all columns except the label. A column with an open question gets a finding instead of a feature."""
     left_out = columns_named(choices.leave_out, rows, "data.leave_out")
     kept = columns_named(choices.keep, rows, "data.keep")
     chosen = column_choices(choices.read, rows)
@@ -156,7 +156,7 @@ def _decided(column: Column) -> Decision:
 
 
 def _grouped(findings: list[Finding]) -> list[Finding]:
-    """Makes one question of all columns that are mostly empty."""
+    """Merges the questions about columns with too many empty cells into one question."""
     empty = [one for one in findings if one.open and one.text.startswith("empty in ")]
     if not empty:
         return findings

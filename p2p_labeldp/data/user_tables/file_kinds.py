@@ -1,6 +1,6 @@
 """Recognises the kind of a file by its first bytes, and unpacks it within limits.
 
-Names of files are no evidence: a table saved as ``.xls`` is often text or a web page.
+File names are not reliable: a table saved as ``.xls`` is often text or a web page.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_BYTES = 1 << 30
-"""Size of a file, and of what is packed in it. It is read into memory."""
+"""Maximum size of a file, before and after unpacking. The whole file is read into memory."""
 MAX_RATIO = 200
-"""Unpacked bytes for each packed one. Tables reach about 20; a file beyond the limit was made to fill memory."""
+"""Maximum compression ratio, as a guard against decompression bombs. Real tables reach about 20."""
 _FREE = 64 << 20  # unpacked bytes, below which the ratio does not matter
 _BLOCK = 1 << 20
 SHEET = "data.sheet"
@@ -57,7 +57,7 @@ _TAGS = (b"<!doctype html", b"<html", b"<table")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Content:
-    """What a file holds, unpacked.
+    """Unpacked content of a file, and its format.
 
     Args:
         kind: ``text``, ``workbook``, ``parquet``, ``feather``, ``spss``, ``stata``, ``sas`` or ``sas-transport``.
@@ -161,7 +161,7 @@ def _check_sizes(files: Iterable[zipfile.ZipInfo], packed: int, name: str) -> No
 
 
 def _bounded(packed: IO[bytes] | gzip.GzipFile, size: int, name: str) -> bytes:
-    """Everything in a packed file. Stops as soon as it is too much."""
+    """Reads a compressed file. Raises an error as soon as it exceeds the limit on size or compression ratio."""
     parts, total = [], 0
     while part := packed.read(_BLOCK):
         total += len(part)

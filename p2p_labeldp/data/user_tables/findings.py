@@ -14,14 +14,14 @@ MOST_WORDS = 8  # categories that a summary names
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """One sentence about a table.
+    """A note or a question about a table, for its user.
 
     Args:
         text: The sentence. It names the column and, where one cell is meant, its value and line.
         column: Name of the column; None if the whole table is meant.
         answer: Options of the command line that settle it, as arguments. ``look`` puts them into its command.
         open: Whether the table cannot be used before this is settled.
-        reads_labels: Whether the sentence depends on single labels. Then it is for the screen of the table's owner and
+        reads_labels: Whether the sentence depends on single labels. Then it is for the screen of the user and
             is stored nowhere.
         field: Key of the configuration that an error names.
     """
@@ -57,7 +57,7 @@ class ColumnSummary:
     why: str = ""
 
     def __str__(self) -> str:
-        """The reading in words."""
+        """Describes how the column is read, for example "number, 31 to 84; 2 missing"."""
         if self.kind == "left out":
             return f"left out: {self.why}"
         if self.kind == "number":
@@ -72,7 +72,7 @@ class ColumnSummary:
 
     @property
     def can_be_label(self) -> bool:
-        """Whether a column has as few values as a label has."""
+        """Whether the column could be the label: it is categorical, or numeric with a range of at most 2."""
         if self.kind == "category":
             return True
         few = self.minimum is not None and self.maximum is not None and self.maximum - self.minimum <= 2
@@ -80,10 +80,10 @@ class ColumnSummary:
 
 
 class UnsettledTable(ConfigurationError):
-    """Several questions about a table are open. Its text holds all of them.
+    """The table cannot be used until the user answers questions about it. The message lists all questions.
 
     Args:
-        findings: Everything that was noticed. At least one finding is open.
+        findings: All notes and questions. At least one is an open question.
     """
 
     def __init__(self, findings: Iterable[Finding]) -> None:
@@ -99,18 +99,18 @@ class UnsettledTable(ConfigurationError):
 
     @property
     def answers(self) -> str:
-        """The options that settle the questions, as a shell takes them."""
+        """Suggested options that answer the questions, quoted for a shell."""
         return quoted(argument for one in self.questions for argument in one.answer)
 
 
 def short(text: str, length: int) -> str:
-    """A text that fits into a line. Line breaks and other characters that cannot be seen become spaces."""
+    """Shortens a text to ``length`` characters. Line breaks and other unprintable characters become spaces."""
     seen = "".join(c if c.isprintable() else " " for c in text)
     return seen if len(seen) <= length else f"{seen[: length - 3]}..."
 
 
 def quoted(arguments: Iterable[str]) -> str:
-    """Arguments as a shell takes them. Characters that cannot be seen are written as their codes."""
+    """Quotes arguments for a shell. Unprintable characters become escape sequences."""
     return " ".join(map(_quoted, arguments))
 
 

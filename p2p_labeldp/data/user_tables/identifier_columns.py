@@ -1,8 +1,7 @@
 """Detects columns that identify rows, such as patient numbers, by name and by values.
 
-Names are split into words first: ``PatientenNr``, ``patient_id``, ``case number``. Values alone prove little, since
-incomes can differ from row to row like case numbers. So they are worth a note. A name, or numbers that count the rows,
-are a reason to leave the column out.
+Names are split into words first: ``PatientenNr``, ``patient_id``, ``case number``. A column is left out if it has such
+a name, or numbers the rows consecutively. Values that merely all differ only get a note, because incomes can do so too.
 """
 
 from __future__ import annotations
@@ -15,8 +14,8 @@ import numpy.typing as npt
 FEW = 10  # different numbers, below which a column called an identifier is a category
 MIN_ROWS = 20  # rows, below which numbers that all differ say little
 EXPECTED_REPEATS = 3
-"""Repeats expected if the numbers were drawn at random from their range. That none occurs has a probability of e^-3."""
-SPREAD = 50  # numbers in the range for each row, from which a number points at its row
+"""Distinct values are suspicious if random ones would have this many repeats. No repeat then has probability e^-3."""
+SPREAD = 50  # distinct values are also suspicious if their range is this many times the number of rows
 _WORDS = re.compile(r"(?<=[a-z\u00df-\u00ff0-9])(?=[A-Z][a-z]|ID|NR|PLZ)|[\W_]+")
 _ROW = re.compile(r"^(unnamed.*|index|row|row_?(no|number|name)|nr|no|id|uuid|key|.*_id|id_.*)$")
 _WHO = r"(patient(en)?|pat|fall|case)"
@@ -26,18 +25,18 @@ _NUMBERED = re.compile(rf"(^|_){_NUMBER}$|(nr|nummer)$")
 
 
 def words(name: str) -> str:
-    """A name in lower case, with ``_`` between its words. FeNO is one word, PatientID is two."""
+    """Returns a name in lower case, with ``_`` between its words. FeNO is one word, PatientID is two."""
     return _WORDS.sub("_", name).strip("_").casefold()
 
 
 def is_numbered(name: str) -> bool:
-    """Whether a name says that the column numbers something."""
-    told = words(name)
-    return bool(_ROW.match(told) or _PERSON.search(told) or _NUMBERED.search(told))
+    """Returns whether a column's name suggests an id or a serial number."""
+    normalised = words(name)
+    return bool(_ROW.match(normalised) or _PERSON.search(normalised) or _NUMBERED.search(normalised))
 
 
 def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int) -> bool:
-    """Whether a column is to be left out.
+    """Returns whether a numeric column is an identifier, judged by its name and its values.
 
     Args:
         name: Name of the column.
@@ -50,18 +49,18 @@ def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int) -> b
     counted = whole and different == rows and np.ptp(values) == rows - 1
     if different < FEW:
         return bool(counted)
-    told = words(name)
-    if counted or _ROW.match(told) or (whole and _PERSON.search(told)):
+    normalised = words(name)
+    if counted or _ROW.match(normalised) or (whole and _PERSON.search(normalised)):
         return True
-    # ``lymph_nodes_num`` counts and repeats, ``study_num`` points at rows
-    return bool(whole and _NUMBERED.search(told) and (2 * different > rows or values[0] >= rows))
+    # a count such as ``lymph_nodes_num`` has small, repeated values; an id such as ``study_num`` has not
+    return bool(whole and _NUMBERED.search(normalised) and (2 * different > rows or values[0] >= rows))
 
 
 def may_be_identifier(values: npt.NDArray[np.float64]) -> bool:
-    """Whether whole numbers, of shape (m,), all differ and this is no accident.
+    """Returns whether the values, shape (m,), are distinct integers that look like ids.
 
-    Either their range holds so few numbers that some would repeat, or so many that each number points at its row. In
-    between are measurements of few people: twenty-five platelet counts from 150 to 400 can all differ.
+    They do if their range is so narrow that random values would repeat, or much wider than the number of rows. Other
+    ranges can be measurements of few people: twenty-five platelet counts from 150 to 400 can all differ.
     """
     if len(values) < MIN_ROWS or not _whole(values) or len(np.unique(values)) < len(values):
         return False

@@ -1,6 +1,6 @@
 """Reads classes and labels from the label column.
 
-The classes are read from the column unless the owner gives them. Then it is public that they occur. Spellings that
+The classes are read from the column unless the user gives them. Then it is public that they occur. Spellings that
 differ in case, spaces or a full stop are one class. A rare class that looks mistyped is a question, because every
 further class needs more noise for all labels.
 """
@@ -24,7 +24,7 @@ from p2p_labeldp.labels import MAX_CLASSES, LabelSpace
 
 MAX_MISSING = 0.3
 MAX_READ = 20  # classes read from a column; more are a measurement, or must be given
-FEW = 10  # rows of a class, below which a third or further class costs more than it says
+FEW = 10  # with three or more classes, a class with fewer rows gets a note
 FIELD, CLASSES = "data.label", "data.classes"
 UNLABELLED = MISSING - {"-", "--", "."}
 """Texts for a missing label. A dash can be a class: some tables have + and -."""
@@ -32,13 +32,13 @@ UNLABELLED = MISSING - {"-", "--", "."}
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Labels:
-    """The label column, read.
+    """Classes and labels that were read from the label column.
 
     Args:
-        indices: Shape (n,). Place of each row's class, -1 where there is no label.
+        indices: Shape (n,). Index of each row's class, -1 where there is no label.
         space: The classes; None if a question about them is open.
         missing: Number of rows without a label.
-        findings: What the owner of the table should know or answer.
+        findings: Notes and questions for the user.
     """
 
     indices: npt.NDArray[np.int64]
@@ -50,7 +50,7 @@ class Labels:
 def labels(
     cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None
 ) -> tuple[npt.NDArray[np.int64], LabelSpace, list[str]]:
-    """Indices into the classes, -1 where there is no label; the classes; and notes.
+    """Reads a label column. Returns each row's class index (-1 without a label), the classes, and notes.
 
     Raises:
         ConfigurationError: The classes are uncertain; the text says what to do.
@@ -69,21 +69,21 @@ def examine(
     choice: ColumnChoice | None = None,
     place: Callable[[int], str] = lambda row: f"row {row + 1}",
 ) -> Labels:
-    """As ``labels``, with open questions among the findings.
+    """Reads a label column. Open questions are returned as findings and raise no error.
 
     Args:
         column: The cells.
         name: Name of the column.
-        classes: The classes that the owner gives.
-        choice: How the owner reads single texts.
-        place: Where the owner finds a row.
+        classes: The classes that the user gives.
+        choice: The user's replacements for single texts.
+        place: Returns the location of a row, for messages.
 
     Raises:
-        ConfigurationError: The column is no label, or ``classes`` are impossible.
+        ConfigurationError: The column is not a label, or ``classes`` are impossible.
     """
     cells = column if isinstance(column, Cells) else Cells.of(column)
-    said = choice.texts if choice else {}
-    meant = [said.get(text, text) for text in cells.texts]
+    replacements = choice.texts if choice else {}
+    meant = [replacements.get(text, text) for text in cells.texts]
     counts: dict[str, int] = {}
     for text, rows in zip(meant, cells.counts().tolist(), strict=True):
         counts[text] = counts.get(text, 0) + rows
@@ -95,7 +95,7 @@ def examine(
             f"column {name!r} is empty in {missing / len(cells):.0%} of the rows; take the rows that have a label",
             field=FIELD,
         )
-    asked = _Asked(name, cells, meant, place, said)
+    questions = _Questions(name, cells, meant, place, replacements)
     findings = []
     if missing:
         rows = (
@@ -105,43 +105,43 @@ def examine(
         )
         findings.append(Finding(text=f"{rows} no part", column=name))
     if classes is None:
-        space, more = _read(counts, asked)
+        space, more = _read(counts, questions)
     else:
         space, more = _given(classes), []
     findings += more
     if space is None:
         return Labels(indices=np.full(len(cells), -1), space=None, missing=missing, findings=findings)
-    index = {_same(one): i for i, one in enumerate(space.classes)}
-    unknown = sorted(text for text in counts if _same(text) not in index)
+    index = {_normalised(one): i for i, one in enumerate(space.classes)}
+    unknown = sorted(text for text in counts if _normalised(text) not in index)
     if unknown:
-        findings.append(asked.unknown(unknown, space.classes))
-    places = [index.get(_same(text), -1) if text in counts else -1 for text in meant]
+        findings.append(questions.unknown(unknown, space.classes))
+    places = [index.get(_normalised(text), -1) if text in counts else -1 for text in meant]
     indices = np.array(places, dtype=np.int64)[cells.codes]
     return Labels(indices=indices, space=None if unknown else space, missing=missing, findings=findings)
 
 
-class _Asked:
-    """Words questions about the texts of a label column."""
+class _Questions:
+    """Creates the notes and questions about a label column."""
 
     def __init__(
         self, name: str, cells: Cells, meant: list[str], place: Callable[[int], str], said: dict[str, str]
     ) -> None:
-        self.name, self._cells, self._meant, self._place, self._said = name, cells, meant, place, said
+        self.name, self._cells, self._meant, self._place, self._replacements = name, cells, meant, place, said
 
     def settled(self, text: str) -> bool:
-        """Whether the owner has said how a text is read."""
-        return text in self._said
+        """Returns whether the user has given a ``--read`` option for this text."""
+        return text in self._replacements
 
     def place(self, text: str) -> str:
-        """Where the first row with a text is found."""
+        """Returns the location, such as "line 7", of the first cell with this text."""
         return self._place(int(np.argmax(self._cells.codes == self._meant.index(text))))
 
     def read(self, text: str, reading: str) -> tuple[str, str]:
-        """The option that reads a text in another way."""
+        """Returns the ``--read`` arguments that replace ``text`` by ``reading``."""
         return "--read", f"{self.name}:{text}={reading}"
 
     def unknown(self, texts: list[str], classes: Sequence[str]) -> Finding:
-        """Asks about labels that are no given class."""
+        """Returns a question about labels that are not among the given classes."""
         return Finding(
             text=f"{texts[0][:40]!r} in column {self.name!r} is none of {', '.join(classes)}; correct it, or add it",
             column=self.name,
@@ -165,7 +165,7 @@ class _Asked:
         )
 
     def mistyped(self, text: str, meant: str, rows: int) -> Finding:
-        """Asks about a rare label that is nearly a common one, or about a short form of a class."""
+        """Returns a question about a label that looks like a typing error or abbreviation of the class ``meant``."""
         answer = self.read(text, meant)
         often = f"once, in {self.place(text)}" if rows == 1 else f"in {rows} rows, first in {self.place(text)}"
         return Finding(
@@ -179,7 +179,7 @@ class _Asked:
         )
 
     def rare(self, text: str, rows: int) -> Finding:
-        """Notes a class with few rows beside two or more others."""
+        """Returns a note that a class has few rows, with the options that merge or remove it."""
         often = f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
         return Finding(
             text=f"label {text!r} has {often}: every further class needs more noise for all labels;"
@@ -196,14 +196,14 @@ def _given(classes: tuple[str, ...]) -> LabelSpace:
         space = LabelSpace(classes=classes)
     except ConfigurationError as exc:
         raise ConfigurationError(str(exc).removeprefix("label space: "), field=CLASSES) from exc
-    if len({_same(one) for one in classes}) < len(classes):
+    if len({_normalised(one) for one in classes}) < len(classes):
         raise ConfigurationError("two classes differ only in case or spaces; name each once", field=CLASSES)
     return space
 
 
-def _read(counts: dict[str, int], asked: _Asked) -> tuple[LabelSpace | None, list[Finding]]:
-    """The classes that occur, and what the owner should know or answer."""
-    name, rows = asked.name, sum(counts.values())
+def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | None, list[Finding]]:
+    """Derives the classes from the labels that occur. Returns them, or None if a question is open, and the findings."""
+    name, rows = questions.name, sum(counts.values())
     numeric = all(_number(text) is not None for text in counts)
     same, unsure = ({}, []) if numeric else merged(counts)
     classes = _ordered(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
@@ -213,26 +213,28 @@ def _read(counts: dict[str, int], asked: _Asked) -> tuple[LabelSpace | None, lis
         )
     if len(classes) > MAX_READ or (len(classes) > 2 and len(classes) > rows / 5):
         raise ConfigurationError(
-            f"column {name!r} has {len(classes)} different values, so it is no class; make ranges of it first (low,"
+            f"column {name!r} has {len(classes)} different values, too many for classes; make ranges of it first (low,"
             f" high), or name up to {MAX_CLASSES} with --classes",
             field=FIELD,
         )
     words = abbreviated(classes)
-    findings = [asked.one_or_two(text, other) for text, other in unsure if text not in words]
+    findings = [questions.one_or_two(text, other) for text, other in unsure if text not in words]
     findings += [
         Finding(text=f"label {text!r} is read as {meant!r}", column=name, reads_labels=True, field=FIELD)
         for text, meant in same.items()
     ]
     if numeric:
-        spelling = {_same(text): text for text in counts}  # an option has to name a text of the table
-        same = {text: spelling[_same(text)] for text in counts}
+        spelling = {_normalised(text): text for text in counts}  # an option has to name a text of the table
+        same = {text: spelling[_normalised(text)] for text in counts}
     by_class: Counter[str] = Counter()
     for text in sorted(counts):
         by_class[same.get(text, text)] += counts[text]
     odd = {} if numeric else {**dict(mistyped(by_class)), **words}
-    findings += [asked.mistyped(text, meant, by_class[text]) for text, meant in odd.items() if not asked.settled(text)]
+    findings += [
+        questions.mistyped(text, meant, by_class[text]) for text, meant in odd.items() if not questions.settled(text)
+    ]
     if len(classes) - len(odd) > 2:
-        findings += [asked.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in odd]
+        findings += [questions.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in odd]
     if any(finding.open for finding in findings):
         return None, findings
     public = (
@@ -243,12 +245,12 @@ def _read(counts: dict[str, int], asked: _Asked) -> tuple[LabelSpace | None, lis
 
 
 def _ordered(numbers: Iterable[str]) -> tuple[str, ...]:
-    """Different numbers in their order."""
-    return tuple(sorted({_same(text) for text in numbers}, key=float))
+    """Returns the distinct numbers as normalised texts, in increasing order."""
+    return tuple(sorted({_normalised(text) for text in numbers}, key=float))
 
 
-def _same(cell: str) -> str:
-    """Equal for spellings of one class: 1, 1.0 and 01; Yes, yes and YES."""
+def _normalised(cell: str) -> str:
+    """Normalises a label, so that 1, 1.0 and 01 are equal, and so are Yes, yes and YES."""
     number = _number(cell)
     return folded(cell) if number is None else f"{number:.15g}"
 

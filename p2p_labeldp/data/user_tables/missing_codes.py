@@ -8,14 +8,14 @@ from p2p_labeldp.data.user_tables.column_readings import Floats
 
 CODES = (99.0, 999.0, 9999.0, 99999.0, 999999.0, 99.9, 999.9, 9999.9, -9.0, -99.0, -999.0, -9999.0, -99999.0)
 NEIGHBOURS = 3.0
-"""998 and 997 often mean other reasons: refused, or does not apply."""
+"""Distance up to which values near a code are codes too: 998 and 997 often mean "refused" or "does not apply"."""
 FAR = 3.0
-"""A code is so many times larger than the largest value, or all values are positive and the code is negative."""
+"""Factor by which a positive code must exceed all other values. A negative code must be the only negative value."""
 MIN_VALUES = 5  # different values, below which numbers are themselves codes
 
 
 def missing_codes(values: Floats) -> list[float]:
-    """Values that look like codes for a missing number.
+    """Returns the values that look like codes for a missing number, such as 999.
 
     Args:
         values: The different values of a column, finite.

@@ -1,4 +1,4 @@
-"""Columns of numbers, with what people write beside them."""
+"""Reads numeric columns, including cells with units, limits such as <0.3, and codes for missing values."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SAME_UNIT = {"eur": "€", "usd": "$", "gbp": "£", "jpy": "¥", "inr": "₹", "
 
 def number_column(column: Column) -> Decision | None:
     """Reads a column as numbers, or returns None if it holds something else."""
-    reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_values_said(column))
+    reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_replacements(column))
     values = reading.values(column.cells)
     unusual = _unusual(column, values)
     if column.choice.kind != "number" and not _measures(column, unusual):
@@ -47,7 +47,7 @@ def number_column(column: Column) -> Decision | None:
 
 
 def _numbers(column: Column, reading: NumberColumn, values: Floats, findings: list[Finding]) -> Decision:
-    """The column as a feature, unless it identifies the rows."""
+    """Converts a numeric column to a feature, or leaves it out if it is an identifier."""
     name = column.name
     known = ~np.isnan(values)
     different = values[known]
@@ -84,8 +84,8 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, findings: li
     )
 
 
-def _values_said(column: Column) -> dict[str, float | None]:
-    """The owner's readings of single texts, as numbers."""
+def _replacements(column: Column) -> dict[str, float | None]:
+    """Returns the user's ``--read`` replacements for this column as numbers. None means a missing value."""
     found: dict[str, float | None] = {}
     for text, meant in column.choice.texts.items():
         value = number(meant, column.decimal or ".") if meant else None
@@ -97,7 +97,7 @@ def _values_said(column: Column) -> dict[str, float | None]:
 
 
 def _unusual(column: Column, values: Floats) -> dict[int, Number | None]:
-    """How texts are read that are no plain numbers; None if they are no numbers at all."""
+    """Finds the texts that are not plain numbers. Maps the index of each to its parsed form, or to None for a word."""
     found: dict[int, Number | None] = {}
     if column.cells.plain and not (values == UNKNOWN).any():
         return found
@@ -120,7 +120,7 @@ def _measures(column: Column, unusual: dict[int, Number | None]) -> bool:
 
 
 def _question(column: Column, words: list[int]) -> Decision:
-    """Asks about words among numbers."""
+    """Leaves out a numeric column that also contains words, with a question to the user."""
     name, text = column.name, column.cells.texts[words[0]]
     more = "" if len(words) == 1 else f" and {len(words) - 1} other text{'s' * (len(words) > 2)}"
     kinds = int(column.present.sum())
@@ -136,7 +136,7 @@ def _question(column: Column, words: list[int]) -> Decision:
 
 
 def _codes(column: Column) -> Decision | None:
-    """Reads names that look like numbers as categories."""
+    """Reads a column of codes that look like numbers (1E2, 0100) as categories. Returns None for real numbers."""
     texts = column.cells.texts
     found = _CODE.search("\n".join(texts))
     if found is None:

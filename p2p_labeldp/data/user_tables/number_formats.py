@@ -33,8 +33,8 @@ _GROUPED = {
     ".": re.compile(r"\d{1,3}(,\d{3})+(\.\d*)?|\d{1,2}(,\d{2})+,\d{3}(\.\d*)?"),
     ",": re.compile(r"\d{1,3}(\.\d{3})+(,\d*)?"),
 }
-"""Thousands by decimal sign: groups of three, or India's groups of two. Other commas and points divide dates and
-addresses."""
+"""Valid thousands grouping for each decimal sign: groups of three, or India's groups of two. Texts with other groups,
+such as dates and IP addresses, are not numbers."""
 _SPACED = re.compile(rf"\d{{1,3}}([{_SPACES}]\d{{3}})+([.,]\d*)?")
 _EITHER = re.compile(r"(?!0)\d{1,3}([.,])\d{3}")
 
@@ -55,7 +55,7 @@ class Number:
 
 
 def number(text: str, decimal: str) -> Number | None:
-    """Reads a text, or returns None if it is no finite number.
+    """Reads a text, or returns None if it is not a finite number.
 
     Args:
         text: Text of a cell.
@@ -98,12 +98,12 @@ class Signs:
     """Evidence for the decimal sign of one column. Each field is an example, or None.
 
     Args:
-        comma: A number only with a decimal comma, such as 1,5.
-        point: A number only with a decimal point, such as 1.5.
+        comma: A number whose comma must be a decimal comma, such as 1,5.
+        point: A number whose point must be a decimal point, such as 1.5.
         either_comma: A fraction or a thousand, such as 1,005.
         either_point: A fraction or a thousand with a point, such as 4.100.
-        ungrouped: A thousand without a sign, such as 4100. Then the column does not group thousands.
-        small: A number below a thousand without a sign, such as 900.
+        ungrouped: A number of four or more digits without a separator, such as 4100.
+        small: A number below a thousand without a separator, such as 900.
     """
 
     comma: str | None = None
@@ -115,7 +115,7 @@ class Signs:
 
 
 def signs(texts: Iterable[str]) -> Signs:
-    """Collects the first example of each kind."""
+    """Collects evidence for the decimal sign of a column: the first example for each field of ``Signs``."""
     seen = Signs()
     for text in texts:
         if "," in text:

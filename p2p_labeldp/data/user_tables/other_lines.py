@@ -1,4 +1,4 @@
-"""Finds the lines below a header that are about no person: units, repeated headers, headings, footnotes, totals."""
+"""Finds lines below the header that are not data: units, repeated headers, headings, footnotes and totals."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _SAMPLE = 200  # rows that show what the first column holds
 def real_rows(
     columns: list[Cells], names: list[str], lines: npt.NDArray[np.int64]
 ) -> tuple[npt.NDArray[np.bool_], list[str]]:
-    """Which rows are about a person, and notes on the others."""
+    """Returns a mask of the data rows, and notes about the lines that are left out."""
     filled = np.zeros(len(lines), dtype=np.int64)
     repeated = np.ones(len(lines), dtype=np.bool_)
     written = np.zeros(len(lines), dtype=np.bool_)
@@ -75,7 +75,7 @@ def _places(lines: npt.NDArray[np.int64]) -> str:
 
 
 def _remarks(columns: list[Cells], filled: npt.NDArray[np.int64]) -> list[int]:
-    """Rows whose only value is a text that no other row has: in the first column, or below the table."""
+    """Finds headings and footnotes: rows whose only value is a unique text, in the first column or below the table."""
     alone = np.flatnonzero(filled == 1)
     if not len(alone) or np.median(filled[filled > 0]) < 3:
         return []
@@ -89,7 +89,10 @@ def _remarks(columns: list[Cells], filled: npt.NDArray[np.int64]) -> list[int]:
 
 
 def _summaries(columns: list[Cells]) -> list[int]:
-    """Rows of numbers with a word such as 'Subtotal' in place of an id. Among words, 'Total hip' is a category."""
+    """Finds rows of numbers that have a word such as 'Subtotal' in place of an id.
+
+    The first column must consist of ids. In a column of words, 'Total hip' is an ordinary category.
+    """
     first, *others = columns
     sample = [text for text in first[:_SAMPLE] if text]
     numbered = sum(any(map(str.isdigit, text)) and not _SUMMARY.fullmatch(text) for text in set(sample))
@@ -104,7 +107,7 @@ def _summaries(columns: list[Cells]) -> list[int]:
 
 
 def _second_header(columns: list[Cells], row: int) -> str | None:
-    """A text of a row that has words in all columns of numbers; None if it is an ordinary row."""
+    """Detects a row with words in the numeric columns, such as a row of units. Returns one of the words, or None."""
     words = []
     for column in columns:
         sample = [text for text in column[row + 1 : row + 51] if not is_missing(text)]
@@ -119,7 +122,7 @@ def _second_header(columns: list[Cells], row: int) -> str | None:
 
 
 def _total(columns: list[Cells], row: int) -> str | None:
-    """The word that makes a row one of totals; None if it is an ordinary row."""
+    """Returns the word, such as 'Total', that marks a row of totals; None for an ordinary row."""
     for column in columns:
         text = column[row]
         if folded(text).rstrip(":") in TOTALS and np.count_nonzero(column.codes == column.codes[row]) == 1:

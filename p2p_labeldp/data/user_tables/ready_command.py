@@ -1,4 +1,4 @@
-"""The command that continues after a look, with an answer to each question."""
+"""Builds the ``run`` command that ``look`` suggests, with options that answer its questions about the table."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
 
 ROUNDS = 4
-"""An answer can raise another question: a typing error corrected, a column may have too few texts left."""
+"""Maximum number of passes over a table. One is not enough, because an answer can raise a new question."""
 
 
 def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
-    """The owner's choices, and the suggested answer to each finding that has one."""
+    """Returns the user's options, extended by the suggested answers of the findings."""
     leave_out, read = list(choices.leave_out), list(choices.read)
     decimal = choices.decimal
     for finding in findings:
@@ -32,11 +32,11 @@ def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
 
 
 def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]) -> tuple[Look, Choices]:
-    """Answers questions until none is open.
+    """Applies the suggested answers and examines the table again, until no new answer is suggested.
 
     Args:
-        first: A look with ``choices``.
-        choices: What the owner of the table says.
+        first: Result of examining the table with ``choices``.
+        choices: The user's options.
         look_again: Looks at the same table with other choices.
 
     Returns:
@@ -74,7 +74,7 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
 
 
 def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1.0) -> str:
-    """The command that runs the table, quoted for a shell."""
+    """Returns the command that runs the table, quoted for a shell."""
     arguments = ["p2p-labeldp", "run", f"./{path}" if path.startswith("-") else path, "--label", label]
     if choices.classes is not None:
         arguments += ["--classes", ",".join(choices.classes)]
@@ -94,7 +94,7 @@ def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1
 
 
 def _free_directory(path: str) -> str:
-    """A name for the results that is not taken yet."""
+    """Returns an unused directory name for the results, derived from the table's file name."""
     stem = re.sub(r"[^\w.-]", "-", Path(path).name.split(".")[0]).strip("-") or "table"
     name, number = f"{stem}-result", 2
     while Path(name).exists():

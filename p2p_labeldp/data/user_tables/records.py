@@ -14,9 +14,9 @@ from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_CELLS = 60_000_000
-"""Rows times columns. Reading 40 million takes 1.6 GB, and a run needs about as much again."""
+"""Maximum of rows times columns. Reading 40 million cells takes 1.6 GB, and a run needs about as much again."""
 MAX_ROWS = 2_000_000
-"""Clustering takes a time that grows with the square of the rows: about two minutes here."""
+"""Maximum number of rows. The time for clustering grows with its square, to about two minutes at this limit."""
 
 Record: TypeAlias = Sequence[Any]
 Part: TypeAlias = tuple[Sequence[Record], npt.NDArray[np.int64]]
@@ -39,7 +39,7 @@ class Records:
 
 
 def collected(parts: Iterable[Part], width: int) -> Records:
-    """Reads all parts. Small parts are fast: their cells stay in the processor's cache.
+    """Collects batches of records into columns. Small batches are fast, because they fit into the CPU cache.
 
     Args:
         parts: Records in the order of the file.
@@ -83,7 +83,7 @@ def check_size(rows: int, columns: int) -> None:
 def _regular(
     records: Sequence[Record], ends: npt.NDArray[np.int64], width: int, ragged: list[tuple[int, Record]]
 ) -> Part:
-    """The records with ``width`` fields. Empty fields at the end of a record do not count."""
+    """Returns the records with ``width`` fields. Empty fields at the end of a record do not count."""
     kept: list[Record] = []
     places: list[int] = []
     for place, record in enumerate(records):

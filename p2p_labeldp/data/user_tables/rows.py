@@ -27,16 +27,16 @@ class Rows:
     lines: Sequence[int] | None = None
 
     def __post_init__(self) -> None:
-        """Takes columns as lists of texts, too."""
+        """Converts columns that were given as lists of texts to ``Cells``."""
         columns = [column if isinstance(column, Cells) else Cells.of(column) for column in self.columns]
         object.__setattr__(self, "columns", columns)
 
     def place(self, row: int) -> str:
-        """Where the reader of the file finds a row. ``row`` counts from 0."""
+        """Returns the location of a row for a message, such as "line 7". ``row`` counts from 0."""
         return f"row {row + 1}" if self.lines is None else f"line {self.lines[row]}"
 
     def column(self, name: str) -> Cells:
-        """The cells of a column that exists."""
+        """Returns the cells of the column with this name, which must exist."""
         return self.columns[self.names.index(name)]
 
     def __len__(self) -> int:

@@ -1,4 +1,4 @@
-"""Texts that are one word, spelled in several ways, and texts that are probably mistyped."""
+"""Finds different spellings of the same word, abbreviations, and probable typing errors."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ ABBREVIATIONS = {
     **{word: word[0] for word in ("male", "female", "männlich", "weiblich")},
     **{word: word[:3] for word in ("positive", "negative", "positiv", "negativ")},
 }
-"""Usual short forms. Other first letters prove nothing: blood group A is not AB."""
+"""Common abbreviations, by word. Other prefixes do not count as abbreviations: blood group A is not AB."""
 
 
 def folded(text: str) -> str:
-    """Equal for spellings that differ in case, spaces, a full stop at the end, or the width of their letters."""
+    """Normalises a text for comparison. Ignores case, extra spaces, a final full stop and the width of letters."""
     text = unicodedata.normalize("NFKC", text)
     return " ".join(text.split()).casefold().rstrip(".") or text
 
@@ -29,8 +29,8 @@ def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, s
         counts: Number of rows of each text.
 
     Returns:
-        The commonest spelling for each other one; and pairs that can be one or two, because the case of their
-        only letter can matter: the genotypes AA, Aa and aa.
+        A map from each rarer spelling to the most frequent one, and a list of ambiguous pairs. A pair is ambiguous if
+        case can matter, as in the genotypes AA, Aa and aa.
     """
     groups: defaultdict[str, list[str]] = defaultdict(list)
     for text in counts:
@@ -50,13 +50,13 @@ def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, s
 
 
 def abbreviated(texts: Collection[str]) -> dict[str, str]:
-    """The full word for each text that is its usual short form, if the word occurs too."""
+    """Maps each common abbreviation among ``texts`` to its full word, if that word is among them too."""
     words = {ABBREVIATIONS[folded(text)]: text for text in texts if folded(text) in ABBREVIATIONS}
     return {text: words[folded(text)] for text in texts if folded(text) in words}
 
 
 def mistyped(counts: Mapping[str, int]) -> list[tuple[str, str]]:
-    """Pairs of a rare text and the common text that was probably meant: one letter is missing, wrong or too much."""
+    """Finds probable typing errors. Returns pairs of a rare text and a frequent text that is one letter apart."""
     common = sorted(counts, key=lambda text: -counts[text])
     found = []
     for text in reversed(common):
@@ -70,7 +70,7 @@ def mistyped(counts: Mapping[str, int]) -> list[tuple[str, str]]:
 
 
 def _one_letter_apart(one: str, other: str) -> bool:
-    """Whether one edit of a letter, or a swap of two neighbours, makes the texts equal. Digits tell things apart."""
+    """Returns whether the texts differ by one letter or by one swap of adjacent letters. Digits must be equal."""
     if one == other or min(len(one), len(other)) < 2 or max(len(one), len(other)) < 3:
         return False
     short, long = sorted((one, other), key=len)

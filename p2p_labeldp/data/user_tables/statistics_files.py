@@ -54,7 +54,7 @@ def _of_arrow(content: Content) -> list[tuple[str, Cells]]:
 
 
 def _encoded(column: Any) -> Cells:
-    """An Arrow column. Arrow finds the different values itself."""
+    """Converts an Arrow column to ``Cells``, using Arrow's own dictionary encoding."""
     whole = column.combine_chunks()
     if not hasattr(whole, "indices"):
         whole = whole.dictionary_encode()
@@ -89,7 +89,7 @@ def _of_statistics(content: Content) -> list[tuple[str, Cells]]:
 
 
 def _cells(values: list[Any], codes: Any) -> Cells:
-    """Cells of different values and their codes."""
+    """Builds a column from its distinct values and each row's index into them."""
     encoder = Encoder()
     encoder.add(values)
     return encoder.cells().rows(codes)

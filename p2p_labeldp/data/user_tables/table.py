@@ -25,12 +25,12 @@ from p2p_labeldp.randomness import Stream
 
 NAME = "own data"
 MIN_ROWS = 10
-"""Rows with a label. With fewer, labels cannot hide among others, and a model cannot be tested."""
+"""Minimum number of rows with a label. Fewer are not enough to form a cluster and to test a model."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class UserTable:
-    """A user's table, read.
+    """A user's table, converted to features and labels.
 
     Args:
         features: Shape (n, d). Public.
@@ -40,7 +40,7 @@ class UserTable:
         notes: How it was read, and warnings. They say nothing about a single label.
         reading: How its columns were read, to be applied to other rows; None if it was given as an array.
         columns: How each column was read, in the order of the file.
-        findings: Everything that was noticed. Some of it depends on single labels and is for the screen only.
+        findings: All notes. Some depend on single labels and must only be shown on the user's screen.
     """
 
     features: npt.NDArray[np.float64]
@@ -56,7 +56,7 @@ class UserTable:
         return len(self.labels)
 
     def split(self, *, seed: int, test_share: float, peers: int | None = None) -> Split:
-        """Held-out rows and a training row per peer, by a shuffle that depends on the seed only.
+        """Splits the table into held-out rows and one training row per peer. The shuffle depends only on the seed.
 
         Raises:
             ConfigurationError: A share out of range, or too few rows.
@@ -70,7 +70,7 @@ class UserTable:
         held_out = math.ceil(len(self) * test_share)
         available = len(self) - held_out
         if not 2 <= (peers or available) <= available:
-            raise ConfigurationError(f"{peers} given; 2 to {available} training rows are there", field="data.peers")
+            raise ConfigurationError(f"{peers} given; 2 to {available} training rows are available", field="data.peers")
         test, train = order[:held_out], order[held_out:][:peers]
         return Split(
             train_features=self.features[train],
@@ -85,13 +85,13 @@ class UserTable:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Look:
-    """One look at a whole table, before anything runs.
+    """Result of examining a table: how each column is read, with notes and open questions.
 
     Args:
         rows: The table as its file holds it.
         label: Name of the label column; None if it is not chosen yet.
         columns: How each column is read, in the order of the file.
-        findings: What the owner should know or answer.
+        findings: Notes and questions for the user.
         table: The table, if no question is open and a label is chosen.
     """
 
@@ -103,7 +103,7 @@ class Look:
 
     @property
     def questions(self) -> tuple[Finding, ...]:
-        """The findings that have to be settled first."""
+        """The open questions, which the user must answer before a run."""
         return tuple(finding for finding in self.findings if finding.open)
 
     def again(self, choices: Choices) -> Look:
@@ -117,10 +117,10 @@ def load(path: str | Path, *, label: str, choices: Choices | None = None) -> Use
     Args:
         path: The file, of any kind that ``table_files`` reads.
         label: Name of the column whose values are protected.
-        choices: What its owner says about it.
+        choices: The user's options for reading it.
 
     Raises:
-        UnsettledTable: Only the owner of the table can say how it is meant. The error holds all questions.
+        UnsettledTable: The table is ambiguous. The error lists all questions to the user.
         ConfigurationError: The file cannot be read, or names do not exist.
     """
     found = look(path, label=label, choices=choices)
@@ -130,22 +130,22 @@ def load(path: str | Path, *, label: str, choices: Choices | None = None) -> Use
 
 
 def look(path: str | Path, *, label: str | None = None, choices: Choices | None = None) -> Look:
-    """Reads a table and returns everything that was noticed. Open questions are no error here.
+    """Reads a table and returns how it is read, with notes and questions. Open questions raise no error.
 
     Args:
         path: The file.
         label: Name of the column whose values are protected; None if it is not chosen yet.
-        choices: What the owner says about the table.
+        choices: The user's options for reading the table.
 
     Raises:
         ConfigurationError: The file cannot be read, or names do not exist.
     """
-    said = choices or Choices()
-    return look_at(table_files.read(path, choices=said, label=label), label=label, choices=said)
+    options = choices or Choices()
+    return look_at(table_files.read(path, choices=options, label=label), label=label, choices=options)
 
 
 def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
-    """As ``look``, for a table that was read already."""
+    """Examines a table that is already in memory; see ``look``."""
     if label is None:
         found = feature_columns.examine(rows, label="", choices=choices)
         notes = [Finding(text=note) for note in rows.notes]
@@ -155,9 +155,9 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
 
 
 def _looked(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
-    """Reads labels and features, and joins everything that was noticed."""
-    said = column_choices(choices.read, rows).get(label, ColumnChoice())
-    about_labels = label_column.examine(cells, name=label, classes=choices.classes, choice=said, place=rows.place)
+    """Reads the labels and the features, and combines their notes and questions."""
+    options = column_choices(choices.read, rows).get(label, ColumnChoice())
+    about_labels = label_column.examine(cells, name=label, classes=choices.classes, choice=options, place=rows.place)
     found = feature_columns.examine(rows, label=label, choices=choices)
     has_label = about_labels.indices >= 0
     labelled = int(has_label.sum())
@@ -197,7 +197,7 @@ def _looked(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
 
 
 def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tuple[str, ...] | None = None) -> UserTable:
-    """Reads what scikit-learn takes: X of shape (n, d) and y of shape (n,).
+    """Builds a table from arrays as in scikit-learn: X of shape (n, d) and y of shape (n,).
 
     Args:
         features: Finite numbers, or a data frame, whose columns are read like those of a file.
@@ -212,7 +212,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     try:
         table = np.asarray(features, dtype=np.float64 if names is None else object)
     except (TypeError, ValueError) as exc:
-        raise ConfigurationError("numbers are needed, or a frame, whose words are encoded", field="X") from exc
+        raise ConfigurationError("numbers are needed; give a data frame if some columns have text", field="X") from exc
     if table.ndim != 2 or not table.size or len(table) != len(cells):
         raise ConfigurationError(
             f"shapes {table.shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y"
@@ -225,16 +225,16 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
             if found.table is None:
                 raise UnsettledTable(found.findings)
             return found.table
-        told, label_space, notes = label_column.labels(cells, name="y", classes=classes)
+        indices, label_space, notes = label_column.labels(cells, name="y", classes=classes)
     except ConfigurationError as exc:
         field = "y" if exc.field in (label_column.FIELD, label_column.CLASSES) else "X"
         raise ConfigurationError(str(exc).partition(": ")[2], field=field) from exc
     if not (np.abs(table) < MAX_NUMBER).all():
         raise ConfigurationError("a value is missing or infinite; fill it in, or give a frame", field="X")
-    has_label = told >= 0
+    has_label = indices >= 0
     return UserTable(
         features=np.ascontiguousarray(table[has_label]),
-        labels=told[has_label].astype(np.uint8),
+        labels=indices[has_label].astype(np.uint8),
         label_space=label_space,
         names=tuple(f"x{i}" for i in range(table.shape[1])),
         notes=tuple(notes),
@@ -242,13 +242,13 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
 
 
 def rows_of(frame: Any) -> Rows:
-    """The cells of a data frame as a file would have them."""
+    """Converts a data frame to a table of texts, so that it is read like a file."""
     columns = [Cells.of([_text(cell) for cell in column]) for column in np.asarray(frame, dtype=object).T.tolist()]
     return Rows(names=[str(name) for name in frame.columns], columns=columns, separator=";", notes=[])
 
 
 def _text(value: object) -> str:
-    """A cell as a file would have it. None, NaN and the NA of pandas are missing."""
+    """Converts a value to the text of a cell. None, NaN and the NA of pandas become an empty text."""
     if value is None or str(value) == "<NA>" or value != value:
         return ""
     return str(value).strip()

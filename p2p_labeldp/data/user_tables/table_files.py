@@ -13,7 +13,7 @@ ENDINGS = (
     *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
     *(".parquet", ".feather", ".sav", ".zsav", ".por", ".dta", ".sas7bdat", ".xpt"),
 )
-"""How the names of tables end."""
+"""File name suffixes of tables."""
 
 
 def read(path: str | Path, *, choices: Choices | None = None, label: str | None = None) -> Rows:
@@ -21,20 +21,20 @@ def read(path: str | Path, *, choices: Choices | None = None, label: str | None 
 
     Args:
         path: The file.
-        choices: What its owner says about it.
+        choices: The user's options for reading it.
         label: Column of the label, if known. It helps to find the header and the sheet.
 
     Raises:
         ConfigurationError: The file cannot be read with certainty; the text says what to do.
     """
-    said = choices or Choices()
-    found = content(path, member=said.sheet)
+    options = choices or Choices()
+    found = content(path, member=options.sheet)
     if found.kind == "text":
-        return parse(found.data, encoding=said.encoding, separator=said.separator, label=label)
+        return parse(found.data, encoding=options.encoding, separator=options.separator, label=label)
     if found.kind == "workbook":
         from p2p_labeldp.data.user_tables.workbooks import read_workbook
 
-        return read_workbook(found, sheet=said.sheet, label=label)
+        return read_workbook(found, sheet=options.sheet, label=label)
     from p2p_labeldp.data.user_tables.statistics_files import read_statistics_file
 
     return read_statistics_file(found)

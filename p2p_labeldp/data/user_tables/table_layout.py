@@ -24,7 +24,7 @@ ROW_NAMES = "row name"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Header:
-    """Where the names of the columns stand.
+    """The header of a table: its position in the file and its column names.
 
     Args:
         place: Number of records above it.
@@ -41,7 +41,7 @@ class Header:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Table:
-    """Named columns, and how they were found."""
+    """Columns below a header, with their names, the line number of each row, and notes for the user."""
 
     names: list[str]
     columns: list[Cells]
@@ -108,7 +108,7 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "") -> T
     Args:
         parts: All records of the file, the header among them.
         header: Where it is.
-        separator: What the fields are divided by, in words.
+        separator: Name of the field separator, for error messages.
 
     Raises:
         ConfigurationError: Lines have another number of fields than the header, or there are no rows.
@@ -164,7 +164,7 @@ def _footers(found: Records, width: int, separator: str) -> list[str]:
 
 
 def unique(names: list[str]) -> tuple[list[str], list[str]]:
-    """Numbers the names that occur again, with a note for each."""
+    """Makes repeated column names unique by appending a number. Returns the names, and a note for each change."""
     taken, found, notes = set(names), [], []
     seen: Counter[str] = Counter()
     for name in names:

@@ -58,7 +58,7 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: str | None) -> tuple
     names = book.sheet_names
     if name is not None:
         if name not in names:
-            raise ConfigurationError(f"{name!r} given; there are {', '.join(names[:12])}", field=SHEET)
+            raise ConfigurationError(f"{name!r} given; the sheets are {', '.join(names[:12])}", field=SHEET)
         return book.get_sheet_by_name(name), []
     sheets = [book.get_sheet_by_name(one) for one in names]
     tables = [one for one in sheets if one.height > 1 and one.width > 1]

@@ -5,7 +5,9 @@ presets.py         draws the faults of a seed
 faulty_network.py  in-memory network that injects faults
 memory_store.py    state files in memory
 misbehaviour.py    what malicious peers and learners do
-scenario.py        runs one round and checks it
+scenario.py        draws a round and its faults from a seed
+scenario_run.py    runs one such round and checks it
+sum_scenario.py    the same for masked counts
 search.py          runs many rounds, and finds out which faults a failing one needs
 """
 

@@ -124,7 +124,7 @@ class FaultyNetwork(VirtualNetwork):
         self._finish(process)
 
     def alive(self, party: bytes) -> bool:
-        """Whether the party has a process, running or suspended."""
+        """Returns whether the party has a process, running or suspended."""
         return party in self._processes
 
     def kill(self, party: bytes) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from p2p_labeldp.events import Event, Flipped
-from p2p_labeldp.protocol import stored_events as kept
+from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.stored_events import (
     Abandoned,
@@ -19,18 +19,18 @@ from p2p_labeldp.protocol.stored_events import (
 
 
 class MemoryStore:
-    """Call it with each event to store. It survives the crashes of its peer or learner."""
+    """In-memory replacement for a state file, which survives simulated crashes. Calling it stores an event."""
 
     def __init__(self) -> None:
         self._log: list[Event] = []
         self._releases: list[Flipped | Summed] = []
 
     def facts(self) -> list[Event]:
-        """The events of the log, the oldest first."""
+        """Returns the events of the log, the oldest first."""
         return list(self._log)
 
     def ledger(self) -> Ledger:
-        """All releases of labels so far."""
+        """Returns all releases of labels so far."""
         return Ledger(self._releases)
 
     def __call__(self, fact: Event) -> None:
@@ -39,7 +39,7 @@ class MemoryStore:
         Raises:
             LabelAlreadyReleased: The event is a second release of the label.
         """
-        if not isinstance(fact, kept.KINDS):
+        if not isinstance(fact, stored_events.KINDS):
             return
         match fact:
             case Flipped() | Summed():
@@ -61,4 +61,4 @@ class MemoryStore:
         self._log.append(fact)
 
     def _joined(self) -> bytes | None:
-        return next((fact.round_id for fact in reversed(self._log) if isinstance(fact, JoinedAs)), None)
+        return next((event.round_id for event in reversed(self._log) if isinstance(event, JoinedAs)), None)

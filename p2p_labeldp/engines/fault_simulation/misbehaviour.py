@@ -81,14 +81,14 @@ def arrange(play: ScenarioRun, lie: Lie, rng: random.Random) -> None:
 
 
 def _change_replies(
-    play: ScenarioRun, party: bytes, tamper: Callable[[AnyMessage, bytes, Message | None], Message | None]
+    run: ScenarioRun, party: bytes, tamper: Callable[[AnyMessage, bytes, Message | None], Message | None]
 ) -> None:
-    before = play.network.tampers.get(party)
+    before = run.network.tampers.get(party)
 
     def both(message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
         return tamper(message, sender, reply if before is None else before(message, sender, reply))
 
-    play.network.tampers[party] = both
+    run.network.tampers[party] = both
 
 
 class _MaliciousPeer:
@@ -240,36 +240,36 @@ class _MaliciousPeer:
         self._times(4, self.d.closing, self.d.report, self._report)
 
 
-def _false_receipts(play: ScenarioRun, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
+def _false_receipts(run: ScenarioRun, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
     """Replies to a report with a valid receipt for another report."""
     if not isinstance(message, Report):
         return reply
     other = msgspec.structs.replace(message, sealed=message.sealed + b"\0")
-    return Receipt(reports.sign_receipt(other, sender, keys=play.cast.learner_keys))
+    return Receipt(reports.sign_receipt(other, sender, keys=run.cast.learner_keys))
 
 
-def _altered(play: ScenarioRun, reply: Message | None, **changes: object) -> Message | None:
+def _altered(run: ScenarioRun, reply: Message | None, **changes: object) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
-    roster = rosters.reopen(reply.roster, keys=play.cast.learner_keys).roster
+    roster = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster
     changed = msgspec.structs.replace(roster, **changes)
-    return RosterReply(play.cast.learner_keys.sign(rosters.KIND, msgspec.msgpack.encode(changed)), reply.proofs)
+    return RosterReply(run.cast.learner_keys.sign(rosters.KIND, msgspec.msgpack.encode(changed)), reply.proofs)
 
 
-def _weak_roster(play: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
-    fixed = play.study.terms.flip_probability
+def _weak_roster(run: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+    fixed = run.study.terms.flip_probability
     if fixed is None:  # masked counts
-        return _altered(play, reply, holding_minimum=1)
-    return _altered(play, reply, flip_probability=fixed / 2)
+        return _altered(run, reply, holding_minimum=1)
+    return _altered(run, reply, flip_probability=fixed / 2)
 
 
-def _short_roster(play: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _short_roster(run: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
-    members = rosters.reopen(reply.roster, keys=play.cast.learner_keys).roster.members[DIGEST_BYTES:]
+    members = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster.members[DIGEST_BYTES:]
     size = max(len(members) // DIGEST_BYTES, 2)  # there is no plan for one member; the plan for two is used instead
-    plan = rosters.plan_for(size, play.study.terms)
-    return _altered(play, reply, members=members, delta=plan.delta, holding_minimum=plan.holding_minimum)
+    plan = rosters.plan_for(size, run.study.terms)
+    return _altered(run, reply, members=members, delta=plan.delta, holding_minimum=plan.holding_minimum)
 
 
 _LEARNER = {"false_receipts": _false_receipts, "weak_roster": _weak_roster, "short_roster": _short_roster}

@@ -44,8 +44,13 @@ NEVER = 0.15  # share of crashes without a restart
 
 
 def _slow(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
-    law = rng.choice(("uniform", "exponential", "pareto"))
-    return [Latency(law=law, seconds=round(rng.choice((0.05, 0.2, 0.5)) * (0.2 if law == "pareto" else 1.0), 3))]
+    distribution = rng.choice(("uniform", "exponential", "pareto"))
+    return [
+        Latency(
+            law=distribution,
+            seconds=round(rng.choice((0.05, 0.2, 0.5)) * (0.2 if distribution == "pareto" else 1.0), 3),
+        )
+    ]
 
 
 def _lossy(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
@@ -83,8 +88,8 @@ def _crashing(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:
     found: list[AnyFault] = []
     for _ in range(rng.choice((1, 1, 2, 3))):
         party = LEARNER if rng.random() < 0.15 else rng.randrange(peers)
-        facts = FACTS_OF_THE_LEARNER if party == LEARNER else FACTS_OF_PEERS
-        about = rng.choice(facts) if rng.random() < 0.7 else ""
+        events = FACTS_OF_THE_LEARNER if party == LEARNER else FACTS_OF_PEERS
+        about = rng.choice(events) if rng.random() < 0.7 else ""
         away = None if rng.random() < NEVER else round(rng.choice((0.1, 0.3, 1.0, d.report)) * rng.uniform(0.5, 1.0), 3)
         found.append(
             Crash(

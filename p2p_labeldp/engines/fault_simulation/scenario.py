@@ -23,8 +23,7 @@ from p2p_labeldp.engines.virtual import cast, joins_at
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol import report, roster, timetable
-from p2p_labeldp.protocol import stored_events as kept
+from p2p_labeldp.protocol import report, roster, stored_events, timetable
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -97,7 +96,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     clustering = Clustering(
         mean=np.zeros(2), scale=np.ones(2), centroids=centroids, cluster_of_centroid=np.arange(len(sizes))
     )
-    terms = RoundParameters(
+    parameters = RoundParameters(
         classes=("no", "yes"),
         clustering=clustering.to_payload(),
         target_epsilon=None,
@@ -110,7 +109,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
         quorum=peers if early_endings else 0,
     )
     study = LocalRound(
-        terms=terms,
+        terms=parameters,
         features=features,
         labels=np.array([rng.randrange(2) for _ in range(peers)]),
         neighbours=topology.neighbours("random_regular", peers, degree=rng.choice((2, 3, 4)), seed=seed),
@@ -121,7 +120,8 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
 
 
 class ScenarioRun:
-    """Simulates a scenario and records what the invariants are about. It is the network's ``Watcher``."""
+    """Simulates a scenario. As the network's ``FaultWatcher``, it records the data that the invariants are checked
+    on."""
 
     def __init__(self, scenario: Scenario) -> None:
         self.study = study = scenario.study
@@ -140,7 +140,7 @@ class ScenarioRun:
         self._starts = dict.fromkeys(self._disks, 0)
         self._moves = dict.fromkeys(self._disks, 0)
         self._machines: dict[int, StateMachine] = {}
-        self._facts: list[Event] = []
+        self._events: list[Event] = []
         self._asks: list[tuple[Name, Name, bytes]] = []
         self._answers: list[Given] = []
         self._reports: list[tuple[Name, bytes]] = []
@@ -184,10 +184,10 @@ class ScenarioRun:
         ) as exc:
             raised = [f"raised {type(exc).__name__}: {exc}"]
         reports, broken, shifts = self._judged()
-        ends = {fact.peer: fact for fact in self._facts if isinstance(fact, Ended)}
+        ends = {event.peer: event for event in self._events if isinstance(event, Ended)}
         outcomes: dict[str, int] = {}
-        for fact in ends.values():
-            text = str(fact.outcome) if fact.reason is None else f"{fact.outcome} ({fact.reason})"
+        for event in ends.values():
+            text = str(event.outcome) if event.reason is None else f"{event.outcome} ({event.reason})"
             outcomes[text] = outcomes.get(text, 0) + 1
         return ScenarioResult(
             seed=self._scenario.seed,
@@ -205,22 +205,22 @@ class ScenarioRun:
     # -- starts and restarts ---------------------------------------------------------------------------------------
 
     def _start(self, party: int) -> None:
-        life = self._starts[party] + 1
+        starts = self._starts[party] + 1
         machine: StateMachine
         late = 0.0
         if party == LEARNER:
             machine, address = self._restored(), self.cast.learner
         else:
-            who = self._party(party, life)
-            if left := who.left_behind(self.network.now):
-                for fact in left:
-                    self._disks[party](fact)
-                    self.happened(self._ids[party], fact)
+            setup = self._party(party, starts)
+            if left := setup.left_behind(self.network.now):
+                for event in left:
+                    self._disks[party](event)
+                    self.happened(self._ids[party], event)
                 crashed = Ended(peer=party, at=self.network.now, outcome=Outcome.FAILED, reason=Reason.CRASHED)
                 self.happened(self._ids[party], crashed)
                 self.network.unable_until[self._ids[party]] = self.network.now
                 return
-            asking = GetManifest(who.host, who.port)
+            asking = GetManifest(setup.host, setup.port)
             reply = self.network.reached(self._ids[LEARNER], asking, self._ids[party])
             if reply is None:
                 self.network.at(self.network.now + AGAIN_SECONDS, partial(self._start, party))
@@ -228,8 +228,8 @@ class ScenarioRun:
             assert isinstance(reply, ManifestReply)
             if self.network.now < DEADLINES.join <= reply.elapsed:
                 late = reply.elapsed - self.network.now  # the rosters are signed, without this peer
-            machine, address = who.peer(self.cast.opened), Address(self._ids[party], who.host, who.port)
-        self._starts[party] = life
+            machine, address = setup.peer(self.cast.opened), Address(self._ids[party], setup.host, setup.port)
+        self._starts[party] = starts
         self._machines[party] = machine
         faults = self._scenario.faults
         self.network.begin(
@@ -240,16 +240,16 @@ class ScenarioRun:
             disk_seconds=sum(one.seconds for one in faults if isinstance(one, SlowDisk) and one.party == party),
         )
 
-    def _party(self, party: int, life: int) -> PeerSetup:
+    def _party(self, party: int, starts: int) -> PeerSetup:
         """Returns the setup of a peer. Each start has new randomness, so only stored events can repeat a choice."""
-        who = of_study(self.cast.specs[party], self.cast.rings[party])
-        who = replace(who, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
-        if life > 1:
-            other = randomness.study_word(self.study.seed, Stream.FAULTS, COINS, min(life - 1, 3)) % MAX_SEED
-            who = replace(who, coins=randomness.replay(other, party))
+        setup = of_study(self.cast.specs[party], self.cast.rings[party])
+        setup = replace(setup, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
+        if starts > 1:
+            other = randomness.study_word(self.study.seed, Stream.FAULTS, COINS, min(starts - 1, 3)) % MAX_SEED
+            setup = replace(setup, coins=randomness.replay(other, party))
         if self._moves[party]:
-            who = replace(who, host=f"elsewhere-{party}-{self._moves[party]}", sequence=3)
-        return who
+            setup = replace(setup, host=f"elsewhere-{party}-{self._moves[party]}", sequence=3)
+        return setup
 
     def _restored(self) -> Collector:
         return collector_for(self.cast.opened).restore(
@@ -264,7 +264,7 @@ class ScenarioRun:
     # -- called by the network -------------------------------------------------------------------------------------
 
     def dies(self, party: bytes, effect: Effect) -> str | None:
-        """Counts the effects that the scenario's crashes refer to."""
+        """Returns ``before`` or ``after`` if the scenario lets the party crash at this effect, otherwise None."""
         number = self._parties[party]
         about = type(effect.fact).__name__ if isinstance(effect, Persist) else ""
         for crash, count in self._crashes:
@@ -286,12 +286,12 @@ class ScenarioRun:
     def happened(self, party: bytes, fact: Event) -> None:
         """Records an event."""
         name = self._name(party)
-        self._facts.append(fact)
-        if isinstance(fact, kept.CommittedTo):
+        self._events.append(fact)
+        if isinstance(fact, stored_events.CommittedTo):
             self._commitments[name] = roster.reopen(fact.roster, keys=self.cast.learner_keys)
-        elif isinstance(fact, kept.GatheredThese):
+        elif isinstance(fact, stored_events.GatheredThese):
             self._known[name] = frozenset(map(self._name, fact.signers))
-        elif isinstance(fact, kept.TimedBy):
+        elif isinstance(fact, stored_events.TimedBy):
             ends = timetable.open_timetable(fact.timetable, keys=self.cast.learner_keys, opened=self.cast.opened)
             self._timed[name] = ((ends.join + ends.exchange) / 2, ends.exchange)
 
@@ -299,8 +299,8 @@ class ScenarioRun:
         """Records label requests and reports."""
         self.overheard.append((to, message))
         if isinstance(message, Ask):
-            said = message.ask_id + message.round_id + message.roster
-            self._asks.append((self._name(party), self._name(to), said))
+            request = message.ask_id + message.round_id + message.roster
+            self._asks.append((self._name(party), self._name(to), request))
         elif isinstance(message, Report):
             self._reports.append((self._name(party), report.digest(message)))
 
@@ -351,8 +351,8 @@ class ScenarioRun:
         return learner
 
     def _witnessed(self) -> Witnessed:
-        learner, terms = self._final_learner(), self.study.terms
-        assert terms.flip_probability is not None
+        learner, parameters = self._final_learner(), self.study.terms
+        assert parameters.flip_probability is not None
         running = {party for party in self._disks if self.network.alive(self._ids[party])}
         names = {party: self._name(self._ids[party]) for party in self._disks}
         return Witnessed(
@@ -361,11 +361,11 @@ class ScenarioRun:
                 exchange=DEADLINES.exchange,
                 closing=learner.accepts_from,
                 end=DEADLINES.report + GRACE_SECONDS,
-                flip_probability=terms.flip_probability,
-                tolerated_loss=terms.tolerated_loss,
-                minimum_size=terms.minimum_size,
+                flip_probability=parameters.flip_probability,
+                tolerated_loss=parameters.tolerated_loss,
+                minimum_size=parameters.minimum_size,
             ),
-            facts=self._facts,
+            facts=self._events,
             reports={one.peer: one.label for one in collected(learner).reports},
             rosters={
                 cluster: self._seen(roster.reopen(one.envelope, keys=self.cast.learner_keys))

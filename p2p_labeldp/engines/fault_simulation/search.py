@@ -114,12 +114,12 @@ def search(
     outcomes: dict[str, int] = {}
     shifts: dict[int, dict[int, int]] = {}
     failures: list[Failure] = []
-    messages = reports = played = 0
+    messages = reports = finished = 0
     for seed in range(first_seed, first_seed + count):
         drawn = draw(seed, preset, mechanism=mechanism, early_endings=early_endings)
         verdict = play(drawn)
         watch(verdict)
-        played += 1
+        finished += 1
         messages += verdict.messages
         reports += verdict.reports
         for outcome, times in verdict.outcomes.items():
@@ -134,7 +134,7 @@ def search(
     return Summary(
         first_seed=first_seed,
         preset=preset,
-        scenarios=played,
+        scenarios=finished,
         messages=messages,
         reports=reports,
         outcomes=dict(sorted(outcomes.items())),

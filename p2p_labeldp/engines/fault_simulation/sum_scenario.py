@@ -26,13 +26,13 @@ CRASHES_AT = {
     "Heard": "Replied",
     "Closed": "StepEnded",
 }
-"""Events of masked sums at which parties crash, in place of those that a scenario of resampling has drawn."""
+"""Crash points for masked sums: maps each stored event of resampling to the event that replaces it."""
 
 
 def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     """Returns the peers and faults that this seed has for resampling, in a round of masked counts."""
     drawn = scenario.draw(seed, preset, early_endings=early_endings)
-    terms = msgspec.structs.replace(
+    parameters = msgspec.structs.replace(
         drawn.study.terms,
         flip_probability=None,
         target_epsilon=1.0,
@@ -43,7 +43,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
         msgspec.structs.replace(one, about=CRASHES_AT.get(one.about, one.about)) if isinstance(one, Crash) else one
         for one in drawn.faults
     )
-    return replace(drawn, study=replace(drawn.study, terms=terms), faults=faults)
+    return replace(drawn, study=replace(drawn.study, terms=parameters), faults=faults)
 
 
 class SumScenarioRun(ScenarioRun):
@@ -51,14 +51,13 @@ class SumScenarioRun(ScenarioRun):
 
     def __init__(self, scenario: Scenario) -> None:
         super().__init__(scenario)
-        self._once: dict[str, set[AnyMessage]] = defaultdict(
-            set
-        )  # messages that must be the same whenever they are sent
+        # Messages that must be the same whenever they are sent.
+        self._once: dict[str, set[AnyMessage]] = defaultdict(set)
         self._broken: list[str] = []
 
-    def _party(self, party: int, life: int) -> PeerSetup:
-        """A restarted peer derives its masks again from the secret in its key file."""
-        return replace(super()._party(party, life), coins=self.cast.specs[party].coins())
+    def _party(self, party: int, starts: int) -> PeerSetup:
+        """Returns the setup of a peer. It keeps its randomness after a restart, because its masks derive from it."""
+        return replace(super()._party(party, starts), coins=self.cast.specs[party].coins())
 
     def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
         """Records the learner's lists."""
@@ -74,7 +73,7 @@ class SumScenarioRun(ScenarioRun):
         self._once[f"{type(reply).__name__} of peer {peer}"].add(reply)
         if isinstance(reply, Answer) or self._parties[to] != LEARNER:
             self._broken.append(f"peer {peer} sent {type(reply).__name__} to {self._name(to)}")
-        if isinstance(reply, Report) and not any(isinstance(one, Summed) and one.peer == peer for one in self._facts):
+        if isinstance(reply, Report) and not any(isinstance(one, Summed) and one.peer == peer for one in self._events):
             self._broken.append(f"peer {peer} sent its vector before its label was spent")
 
     def _judged(self) -> tuple[int, list[str], list[tuple[int, int]]]:
@@ -85,29 +84,29 @@ class SumScenarioRun(ScenarioRun):
     def _wrong_ends(self, learner: SumCollector) -> Iterator[str]:
         yield from (f"two different messages: {what}" for what, sent in self._once.items() if len(sent) > 1)
         summed = {report.ordinal for report in learner.reports.values()}
-        for fact in self._facts:
-            if isinstance(fact, Ended) and fact.outcome is Outcome.REPORTED and fact.peer not in summed:
-                yield f"peer {fact.peer} has a receipt, but is in no sum"
+        for event in self._events:
+            if isinstance(event, Ended) and event.outcome is Outcome.REPORTED and event.peer not in summed:
+                yield f"peer {event.peer} has a receipt, but is in no sum"
         for party, machine in self._machines.items():
             if self.network.alive(self._ids[party]) and not machine.over:
                 yield f"party {party} never ended"
 
     def _wrong_sums(self, learner: SumCollector) -> Iterator[str]:
-        """Adds up labels and noise of the summed members without masks."""
+        """Recomputes each group's sum without masks, and yields a message wherever the learner's sum is wrong."""
         opened, mechanism = self.cast.opened, counts.mechanism_of(self.cast.opened)
         for group, roster in learner.rosters.items():
             summed = [learner.reports[member] for member in roster.members if member in learner.reports]
             if not summed or group not in learner.ended:  # the learner can be gone after some of its reports
                 continue
-            terms = counts.terms_of(opened, roster=roster.digest, members=roster.members)
-            if len(summed) < terms.group.minimum:
-                yield f"group {group}: {len(summed)} members are summed, but the noise needs {terms.group.minimum}"
+            parameters = counts.terms_of(opened, roster=roster.digest, members=roster.members)
+            if len(summed) < parameters.group.minimum:
+                yield f"group {group}: {len(summed)} members are summed, but the noise needs {parameters.group.minimum}"
             vectors = [
                 mechanism.vector(
                     int(self.study.labels[one.ordinal]),
                     row=counts.row_of(opened, one.features),
-                    length=terms.length,
-                    group=terms.group,
+                    length=parameters.length,
+                    group=parameters.group,
                     words=ShareWords(self.study.seed, first=one.ordinal),
                 )
                 for one in summed

@@ -139,7 +139,7 @@ class Board:
         self._plan(ends)
 
     def hear(self, fact: Event, now: float) -> None:
-        """Takes an event."""
+        """Updates the board's cells with an event of the round."""
         if isinstance(fact, Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
             self._opening = now - fact.at
         self._begun = max(self._begun, _BEGINNINGS.get(type(fact), 0))
@@ -194,7 +194,7 @@ class Board:
         self._stay("over")
 
     def break_off(self) -> None:
-        """Sets the last phase if the command ends without a result."""
+        """Shows the phase "broken off", unless the round has ended with a result."""
         if self._last_phase != "over":
             self._stay("broken off")
 
@@ -249,8 +249,7 @@ class Board:
         self._set("phase", {"name": name, "ends": self._ends})
 
     def _follow(self, now: float) -> None:
-        """Sets the phase by the clock, or a later one that events show, because phases can end early. Other methods end
-        the last phase."""
+        """Sets the current phase from the clock. Phases can end early, so events of a later phase take precedence."""
         if self._last_phase is not None or self._opening is None:
             return
         since = now - self._opening
@@ -261,36 +260,36 @@ class Board:
 
     # -- peers -----------------------------------------------------------------------------------------------------
 
-    def _step(self, fact: Event) -> None:
-        done, bit = self._done.get(fact.peer, 0), _BIT[type(fact)]
+    def _step(self, event: Event) -> None:
+        done, bit = self._done.get(event.peer, 0), _BIT[type(event)]
         if done & bit:
             return
-        self._done[fact.peer] = done | bit
-        step = STEPS[type(fact)]
+        self._done[event.peer] = done | bit
+        step = STEPS[type(event)]
         self._bump("steps", **{step: 1})
-        if isinstance(fact, Joined | Listed | Committed | Accepted):
-            self._cluster_of[fact.peer] = fact.cluster
-        if isinstance(fact, _BY_CLUSTER) and fact.peer in self._cluster_of:
-            row = self._cluster(self._cluster_of[fact.peer])
+        if isinstance(event, Joined | Listed | Committed | Accepted):
+            self._cluster_of[event.peer] = event.cluster
+        if isinstance(event, _BY_CLUSTER) and event.peer in self._cluster_of:
+            row = self._cluster(self._cluster_of[event.peer])
             row[step] = row.get(step, 0) + 1
-        if isinstance(fact, Joined):
+        if isinstance(event, Joined):
             self._known += 1  # its own record
             self._pairs += 2 * row[step] - 1
-            self._converge(fact.at)
-        if isinstance(fact, Held | Accepted):
-            self._mark(fact.at, "answers" if isinstance(fact, Held) else "reports", 1)
-        if self._cells["round"]["graph"] and isinstance(fact.peer, int):
-            self._draw(fact.peer, step, mate=fact.mate if isinstance(fact, Asked) else None)
+            self._converge(event.at)
+        if isinstance(event, Held | Accepted):
+            self._mark(event.at, "answers" if isinstance(event, Held) else "reports", 1)
+        if self._cells["round"]["graph"] and isinstance(event.peer, int):
+            self._draw(event.peer, step, mate=event.mate if isinstance(event, Asked) else None)
 
-    def _end(self, fact: Ended) -> None:
-        if fact.peer in self._ended:
+    def _end(self, event: Ended) -> None:
+        if event.peer in self._ended:
             return
-        self._ended.add(fact.peer)
-        self._bump("outcomes", **{fact.outcome.value: 1})
-        if fact.reason is not None:
-            self._bump("reasons", **{fact.reason.value: 1})
-        if self._cells["round"]["graph"] and isinstance(fact.peer, int) and fact.outcome is not Outcome.REPORTED:
-            self._draw(fact.peer, fact.outcome.value)
+        self._ended.add(event.peer)
+        self._bump("outcomes", **{event.outcome.value: 1})
+        if event.reason is not None:
+            self._bump("reasons", **{event.reason.value: 1})
+        if self._cells["round"]["graph"] and isinstance(event.peer, int) and event.outcome is not Outcome.REPORTED:
+            self._draw(event.peer, event.outcome.value)
 
     def _draw(self, peer: int, step: str, *, mate: Name | None = None) -> None:
         """Changes a peer in the graph: cluster, last step, selected member, and whether it has an answer."""
@@ -305,7 +304,7 @@ class Board:
     # -- gossip and time -------------------------------------------------------------------------------------------
 
     def _converge(self, at: float) -> None:
-        """Sets the share of records that peers have, of all that they need in their clusters."""
+        """Updates the progress of gossip: the share of their clusters' peer records that the peers have received."""
         share = self._known / max(self._pairs, 1)
         self._set("convergence", share)
         if (number := self._bin(at)) is not None:

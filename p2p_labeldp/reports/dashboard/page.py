@@ -17,7 +17,7 @@ SCRIPTS = ("drawing", "panels", "graph", "page")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Page:
-    """The page.
+    """The dashboard's HTML document, ready to be served.
 
     Args:
         body: The document, in UTF-8.
@@ -30,7 +30,7 @@ class Page:
 
 @cache
 def page() -> Page:
-    """Returns the page."""
+    """Builds the dashboard's page, with its style sheet and scripts inline."""
     files = resources.files(__package__)
     html, style = (files.joinpath(name).read_text("utf-8") for name in ("page.html", "page.css"))
     script = "\n".join(files.joinpath(f"{name}.js").read_text("utf-8") for name in SCRIPTS)

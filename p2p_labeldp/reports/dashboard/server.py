@@ -111,13 +111,13 @@ class Dashboard:
     # -- input -----------------------------------------------------------------------------------------------------
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
-        """Starts the round."""
+        """Shows the size and the deadlines of the round that begins."""
         d = pace.deadlines()
         with self._lock:
             self._board.playing(peers=peers, clusters=clusters, ends=(d.join, d.exchange, d.closing, d.report))
 
     def happened(self, fact: Event) -> None:
-        """Takes an event."""
+        """Updates the dashboard with an event of the round."""
         records = sum(host.records for host in self._hosts)  # before the lock, because hosts belong to this thread
         with self._lock:
             self._board.hear(fact, time.monotonic())
@@ -224,13 +224,13 @@ class Dashboard:
                 assert task is not None
                 self._viewers[task] = request.protocol
                 try:
-                    return await self._tell(request)
+                    return await self._stream(request)
                 finally:
                     self._viewers.pop(task, None)
             case _:
                 return _text(404, "not found; the page is at /")
 
-    async def _tell(self, request: web.BaseRequest) -> web.StreamResponse:
+    async def _stream(self, request: web.BaseRequest) -> web.StreamResponse:
         """Serves one viewer until it disconnects or the round ends. Only its version is stored."""
         response = web.StreamResponse(headers={**_HEADERS, "Content-Type": "text/event-stream; charset=utf-8"})
         response.headers["X-Accel-Buffering"] = "no"  # nginx would hold events back until its buffer is full

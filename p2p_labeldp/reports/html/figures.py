@@ -6,9 +6,7 @@ import math
 from collections.abc import Iterable, Sequence
 
 from p2p_labeldp.auditing.lower_bound import clopper_pearson_high, clopper_pearson_low
-from p2p_labeldp.reports.html import markup
-from p2p_labeldp.reports.html import privacy_curves as profiles
-from p2p_labeldp.reports.html import svg_charts as drawing
+from p2p_labeldp.reports.html import markup, privacy_curves, svg_charts
 from p2p_labeldp.reports.html.privacy_curves import Profile
 from p2p_labeldp.reports.html.saved_run import RESAMPLING, Phase, SavedRun
 from p2p_labeldp.reports.html.svg_charts import Row, Series
@@ -31,7 +29,7 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
     total = phases[-1].end
     clock = " Its clock was simulated." if simulated else ""
     return markup.figure(
-        drawing.rows(lines, most=total, label="seconds since the round opened"),
+        svg_charts.rows(lines, most=total, label="seconds since the round opened"),
         key=f"{key}-timeline",
         title="Phases of the round",
         said="; ".join(f"{phase.name} from {phase.begin:.1f} to {phase.end:.1f} s" for phase in phases),
@@ -44,15 +42,15 @@ def sizes(ascending: Sequence[int], *, key: str) -> str:
     count, middle = len(ascending), ascending[len(ascending) // 2]
     drawn = [ascending[number * count // MOST_COLUMNS] for number in range(MOST_COLUMNS)]
     clusters = "cluster" if count == 1 else "clusters"
-    said = f"{count:,} {clusters}. The smallest has {ascending[0]:,} members, the median one {middle:,}, and the"
-    said += f" largest {ascending[-1]:,}."
+    description = f"{count:,} {clusters}. The smallest has {ascending[0]:,} members, the median one {middle:,}, and the"
+    description += f" largest {ascending[-1]:,}."
     return markup.figure(
-        drawing.columns(
+        svg_charts.columns(
             ascending if count <= MOST_COLUMNS else drawn, x_label="clusters, smallest first", y_label="members"
         ),
         key=f"{key}-sizes",
         title="Sizes of the clusters",
-        said=said,
+        said=description,
     )
 
 
@@ -64,20 +62,20 @@ def by_size(run: SavedRun, *, key: str) -> str:
     series = [Series(name="learner alone", style="learner", points=alone, line=False)]
     if any(math.isfinite(value) for _, value in everyone):
         series.append(Series(name="learner with everyone", style="local", points=everyone, line=False))
-    curve = profiles.by_size(run)
-    said = f"Epsilon of each cluster against its size. {_range('Against the learner alone', alone)}"
-    said += f" {_range('Against the learner with everyone', everyone)}" if len(series) > 1 else ""
+    curve = privacy_curves.by_size(run)
+    description = f"Epsilon of each cluster against its size. {_range('Against the learner alone', alone)}"
+    description += f" {_range('Against the learner with everyone', everyone)}" if len(series) > 1 else ""
     if curve:
         series.append(Series(name="same flip probability, other sizes", style="other", points=curve))
-        said += (
+        description += (
             " The curve shows the effect of the size: epsilon against the learner alone for the flip probability of the"
             " worst cluster, if all members answer."
         )
     return markup.figure(
-        drawing.curves(series, x_log=True, x_label=SIZE, y_label="epsilon"),
+        svg_charts.curves(series, x_log=True, x_label=SIZE, y_label="epsilon"),
         key=f"{key}-by-size",
         title="Epsilon against cluster size",
-        said=said,
+        said=description,
     )
 
 
@@ -91,61 +89,65 @@ def profile(run: SavedRun, found: Profile, *, key: str) -> str:
         series.insert(0, Series(name="learner alone", style="learner", points=_visible(found.learner)))
     if found.local:
         series.append(Series(name="learner with everyone", style="local", points=_visible(found.local)))
-    said = f"Each ε has its own δ. Cluster {cluster.id} ({cluster.size:,} members) has the weakest guarantee:"
-    said += f" ε = {markup.epsilon(cluster.epsilon)} with δ = {markup.delta(cluster.delta)}. Lower curves are better."
+    description = f"Each ε has its own δ. Cluster {cluster.id} ({cluster.size:,} members) has the weakest guarantee:"
+    description += (
+        f" ε = {markup.epsilon(cluster.epsilon)} with δ = {markup.delta(cluster.delta)}. Lower curves are better."
+    )
     if found.learner and not found.losses and run.mechanism == RESAMPLING:
-        said += " The curve assumes that all members answer; the stated guarantee also holds if some do not."
+        description += " The curve assumes that all members answer; the stated guarantee also holds if some do not."
     if found.bound:
-        said += " With more than two classes the curve is a proven upper bound; the true values may be lower."
+        description += " With more than two classes the curve is a proven upper bound; the true values may be lower."
     return markup.figure(
-        drawing.curves(series, y_log=True, x_label="epsilon", y_label="delta"),
+        svg_charts.curves(series, y_log=True, x_label="epsilon", y_label="delta"),
         key=f"{key}-profile",
         title="Delta against epsilon in the worst cluster",
-        said=said,
+        said=description,
     )
 
 
 def measured(bands: Sequence[Band], *, key: str) -> str:
     """Draws measured lower bounds and exact values by cluster size."""
-    said = "Epsilon that the best test reached in many repeated rounds, and its exact maximum. A measured value is a"
-    said += " lower bound, not a guarantee. A measured value above the exact one would show an error."
+    description = (
+        "Epsilon that the best test reached in many repeated rounds, and its exact maximum. A measured value is a"
+    )
+    description += " lower bound, not a guarantee. A measured value above the exact one would show an error."
     above = [band for band in bands if band.measured > band.exact]
-    said += f" {len(above)} of {len(bands)} are above." if above else " None is above."
+    description += f" {len(above)} of {len(bands)} are above." if above else " None is above."
     series = [
         Series(name="exact", style="learner", points=[(band.cluster_size, band.exact) for band in bands]),
         Series(name="measured", style="measured", points=[(b.cluster_size, b.measured) for b in bands], line=False),
         Series(name="learner with everyone", style="local", points=[(b.cluster_size, b.local) for b in bands]),
     ]
     return markup.figure(
-        drawing.curves(series, x_log=True, x_label=SIZE, y_label="epsilon"),
+        svg_charts.curves(series, x_log=True, x_label=SIZE, y_label="epsilon"),
         key=f"{key}-measured",
         title="Measured and exact epsilon",
-        said=said,
+        said=description,
     )
 
 
 def accuracy(lines: Sequence[Row], *, intervals: bool, key: str) -> str:
     """Draws the accuracy of a run's model and of its baselines."""
-    said = "; ".join(f"{line.name} {line.text}" for line in lines)
+    description = "; ".join(f"{line.name} {line.text}" for line in lines)
     bars = f" Lines are {CONFIDENCE:.0%} binomial confidence intervals." if intervals else ""
     return markup.figure(
-        drawing.rows(lines, most=1.0, dots=True, label=CORRECT),
+        svg_charts.rows(lines, most=1.0, dots=True, label=CORRECT),
         key=f"{key}-accuracy",
         title="Accuracy on held-out rows",
-        said=said,
-        caption=f"Accuracy: {said}.{bars}",
+        said=description,
+        caption=f"Accuracy: {description}.{bars}",
     )
 
 
 def accuracies(lines: Sequence[Row]) -> str:
     """Draws the accuracies of several runs' models."""
-    said = "; ".join(f"{line.name} {line.text}" for line in lines)
+    description = "; ".join(f"{line.name} {line.text}" for line in lines)
     return markup.figure(
-        drawing.rows(lines, most=1.0, dots=True, label=CORRECT),
+        svg_charts.rows(lines, most=1.0, dots=True, label=CORRECT),
         key="compared",
         title="Accuracy of the runs",
-        said=said,
-        caption=f"Accuracy of the models trained on reports: {said}.",
+        said=description,
+        caption=f"Accuracy of the models trained on reports: {description}.",
     )
 
 

@@ -6,8 +6,8 @@ import math
 from collections.abc import Iterable, Sequence
 from html import escape
 
-from p2p_labeldp.reports import explanations as words
-from p2p_labeldp.reports.html import svg_charts as drawing
+from p2p_labeldp.reports import explanations
+from p2p_labeldp.reports.html import svg_charts
 from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
@@ -21,10 +21,10 @@ def epsilon(value: float) -> str:
 
 
 def delta(value: float) -> str:
-    """Returns a delta, rounded up, also as one in a number. No line ends within it."""
+    """Formats a delta, rounded up, followed by "(1 in N)". Its hyphen does not allow a line break."""
     if value == 0:
         return "0"
-    return f"{digits_up(value).replace('-', HYPHEN)} ({words.one_in(value)})"
+    return f"{digits_up(value).replace('-', HYPHEN)} ({explanations.one_in(value)})"
 
 
 def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | None = None) -> str:
@@ -37,7 +37,7 @@ def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | No
         said: Description for screen readers.
         caption: Text below the figure; by default the description.
     """
-    svg = drawing.framed(drawn, key=key, title=title, description=said)
+    svg = svg_charts.framed(drawn, key=key, title=title, description=said)
     return f"<figure>{svg}<figcaption>{escape(said if caption is None else caption)}</figcaption></figure>"
 
 

@@ -9,15 +9,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from html import escape
 
-from p2p_labeldp.reports.html import run_comparison as comparison
-from p2p_labeldp.reports.html import sections
+from p2p_labeldp.reports.html import run_comparison, sections
 from p2p_labeldp.reports.html.saved_run import SavedRun
 from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.plots import Band
 
 
 def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
-    """Returns the page.
+    """Returns the HTML report of the runs.
 
     Args:
         runs: One or more runs.
@@ -26,7 +25,7 @@ def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
     title = "Label privacy report: " + ", ".join(run.name for run in runs)
     parts = [f"<h1>{escape(title)}</h1>", _introduction()]
     if len(runs) > 1:
-        parts.append(comparison.comparison(runs))
+        parts.append(run_comparison.comparison(runs))
     for number, (run, bands) in enumerate(zip(runs, measured, strict=True), start=1):
         parts.append(sections.section(run, f"r{number}", bands, headed=len(runs) > 1))
     parts.append(_ending())

@@ -19,18 +19,18 @@ POINTS = 25
 ROSTER_SIZE = 100
 """Largest cluster whose curve allows for missing answers (20 ms a point). Larger ones get the curve without them."""
 ROSTER_LOSSES = 5
-"""Largest number of missing answers for which the same holds. With many, the curve takes minutes."""
+"""Largest number of missing answers that a curve allows for. With many more, the curve would take minutes."""
 CLASS_ROSTER_SIZE = 400
 """The same as ``ROSTER_SIZE`` for more than two classes, whose bound is faster (50 ms a point)."""
 MOST_SIZE, MOST_CLASS_SIZE = 5000, 1000
 """Largest cluster sizes in the curve by size, for two classes and for more (half a second a point)."""
 CLASS_POINTS = 10
-"""Number of points of that curve for more than two classes."""
+"""Number of points in the curve of epsilon by cluster size, for more than two classes."""
 
 Curve = list[tuple[float, float]]
 
 _roster_profile = lru_cache(maxsize=100 * POINTS)(planning.roster_profile)
-"""Runs on one page often have the same clusters."""
+"""Cached, because the runs of one report often have the same clusters."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -112,8 +112,8 @@ def by_size(run: SavedRun) -> Curve:
 def _epsilon_without_losses(run: SavedRun, s: int, f: float, num_classes: int) -> float:
     delta = planning.roster_delta(s)
     if num_classes == 2:
-        law = shuffle.epsilon if run.mechanism == "permute" else resampling.epsilon
-        return law(cluster_size=s, flip_probability=f, delta=delta)
+        distribution = shuffle.epsilon if run.mechanism == "permute" else resampling.epsilon
+        return distribution(cluster_size=s, flip_probability=f, delta=delta)
     if run.mechanism == "permute":
         classes = Classes(cluster_size=s, num_classes=num_classes, flip_probability=f)
         return min(multiclass.shuffled(classes).epsilon(delta), local_epsilon(f, num_classes))
@@ -147,8 +147,8 @@ def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], flo
     classes = Classes(cluster_size=s, num_classes=num_classes, flip_probability=f)
     if run.mechanism == "permute":
         if num_classes > 2:
-            law = multiclass.shuffled(classes)
-            return (lambda at: min(law.delta(at), classes.local_delta(at))), False
+            distribution = multiclass.shuffled(classes)
+            return (lambda at: min(distribution.delta(at), classes.local_delta(at))), False
         return (lambda at: shuffle.profile(cluster_size=s, flip_probability=f, epsilons=[at])[0].delta), False
     holding = run.happened.holding.get(cluster.id)
     if holding is None:

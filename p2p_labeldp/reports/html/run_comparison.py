@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from p2p_labeldp.reports import result_warnings as cautions
+from p2p_labeldp.reports import result_warnings
 from p2p_labeldp.reports.html import figures, markup, sections
 from p2p_labeldp.reports.html.saved_run import SavedRun
 from p2p_labeldp.results.result import Accuracy
@@ -38,7 +38,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         ("ε, learner with everyone", *stated("learner+all")),
         ("Accuracy", *(_shown(run.result.accuracy) for run in runs)),
         ("Known seed (not private)", *("yes" if run.result.study else "no" for run in runs)),
-        ("Warnings", *(str(len(cautions.due(run.result))) for run in runs)),
+        ("Warnings", *(str(len(result_warnings.due(run.result))) for run in runs)),
     ]
     dots = [
         figures.dot(run.name, run.result.accuracy.private, run.result.accuracy.held_out)

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path, PurePath
 from typing import Any
 
-from p2p_labeldp import events as fact_types
+from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Counted, Ended, Event, Joined, Ready, Rejected, Reported, Signed, Tallied
 from p2p_labeldp.results import result as results
@@ -84,7 +84,7 @@ class SavedRun:
 
     @property
     def engine(self) -> str:
-        """How the round was run. The result shows it by the numbers that it has."""
+        """Description of the run's engine, inferred from whether the result counts messages and bytes."""
         if self.result.messages is None:
             return "arrays in memory, without messages"
         return "peers on a simulated network" if self.result.bytes is None else "processes on a network"
@@ -102,7 +102,7 @@ def read(directory: str | Path) -> SavedRun:
         kept = (path / "config.json").read_bytes()
         config = json.loads(kept)
         with (path / "facts.jsonl").open("rb") as lines:
-            happened = add_up(fact_types.decode(line) for line in lines)
+            happened = add_up(events.decode(line) for line in lines)
     except (OSError, ValueError) as exc:  # a path with a null character is a ValueError, too
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise ConfigurationError(f"{str(path)!r} is not the directory of a saved run: {reason}", field="DIR") from exc
@@ -123,17 +123,17 @@ def add_up(facts: Iterable[Event]) -> Happened:
     reasons: Counter[str] = Counter()
     holding: dict[int, int] = {}
     refused = 0
-    for fact in facts:
-        match fact:
+    for event in facts:
+        match event:
             case Ended(reason=reason) if reason is not None:
                 reasons[reason.value] += 1
             case Rejected():
                 refused += 1
             case Signed():
-                holding[fact.cluster] = fact.holding_minimum
-        if isinstance(fact, Joined | Signed | Ready | Tallied | Reported | Accepted | Counted):
-            first, last = times.get(type(fact), (fact.at, fact.at))
-            times[type(fact)] = min(first, fact.at), max(last, fact.at)
+                holding[event.cluster] = event.holding_minimum
+        if isinstance(event, Joined | Signed | Ready | Tallied | Reported | Accepted | Counted):
+            first, last = times.get(type(event), (event.at, event.at))
+            times[type(event)] = min(first, event.at), max(last, event.at)
     return Happened(phases=_phases(times), reasons=reasons, holding=holding, refused=refused)
 
 

@@ -7,10 +7,8 @@ from collections.abc import Mapping, Sequence
 from html import escape
 from pathlib import PurePath
 
-from p2p_labeldp.reports import explanations as words
-from p2p_labeldp.reports import result_warnings as cautions
-from p2p_labeldp.reports.html import figures, markup
-from p2p_labeldp.reports.html import privacy_curves as profiles
+from p2p_labeldp.reports import explanations, result_warnings
+from p2p_labeldp.reports.html import figures, markup, privacy_curves
 from p2p_labeldp.reports.html.saved_run import RESAMPLING, SavedRun
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.reports.rounding import digits_up
@@ -87,7 +85,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
 
 
 def _warnings(run: SavedRun) -> str:
-    found = cautions.due(run.result)
+    found = result_warnings.due(run.result)
     if not found:
         return "<p>This page checks several conditions. None of them requires a warning.</p>"
     items = "".join(f'<li class="warning" data-code="{one.code}">{escape(one.text)}</li>' for one in found)
@@ -130,14 +128,17 @@ def _views(run: SavedRun) -> str:
     intro = (
         "<p>The table says how much each party can learn about one person's label. It shows the cluster with the"
         " weakest guarantee. The party may know all features and the labels of all other people.</p>"
-        f"<p><strong>How to read it.</strong> {words.TEST} <strong>Epsilon</strong> (ε) measures how well the party can"
+        f"<p><strong>How to read it.</strong> {explanations.TEST}"
+        " <strong>Epsilon</strong> (ε) measures how well the party can"
         " distinguish the two answers: 0 means not at all, and smaller is better. <strong>Delta</strong> (δ) is a small"
         " probability that is added. It should be far below 1 divided by the number of participants.</p>"
     )
     rows = []
     for view in ordered(run.result.views):
-        name, sees = words.who(view.view, run.mechanism)
-        rows.append((name, f"{sees} {words.promise(view)}", markup.epsilon(view.epsilon), markup.delta(view.delta)))
+        name, sees = explanations.who(view.view, run.mechanism)
+        rows.append(
+            (name, f"{sees} {explanations.promise(view)}", markup.epsilon(view.epsilon), markup.delta(view.delta))
+        )
     table = markup.table(("Party", "What it sees and can learn", "ε at most", "δ"), rows, caption="Who can learn what")
     methods = "".join(f"<li>{escape(_method(view, run.mechanism))}</li>" for view in run.result.views)
     outside = "".join(f"<li>{escape(line)}</li>" for line in NOT_PROTECTED)
@@ -148,7 +149,7 @@ def _views(run: SavedRun) -> str:
 
 
 def _method(view: ViewResult, mechanism: str) -> str:
-    return f"{words.who(view.view, mechanism)[0]}: {view.method}"
+    return f"{explanations.who(view.view, mechanism)[0]}: {view.method}"
 
 
 def _course(run: SavedRun, key: str) -> str:
@@ -203,9 +204,9 @@ def _clusters(run: SavedRun, key: str) -> str:
 def _guarantee(run: SavedRun, key: str) -> str:
     if not any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters):
         return ""
-    if run.mechanism == "masked_feature_sums":  # the curves of mechanisms in one place are for delta = 0
+    if run.mechanism == "masked_feature_sums":  # the curves of central mechanisms assume delta = 0
         return ""
-    found = profiles.profile(run)
+    found = privacy_curves.profile(run)
     everyone = dict(found.local)
     rows = [
         (

@@ -18,11 +18,11 @@ MOST = 500  # columns that are shown
 
 
 def render(file: str, found: Look, next_step: str, next_command: str) -> str:
-    """The page.
+    """Returns the HTML page that shows how a table is read.
 
     Args:
         file: Name of the table's file.
-        found: What was noticed.
+        found: The table's columns, remarks and open questions.
         next_step: What to do next.
         next_command: The command for it; empty if there is none.
     """

@@ -19,19 +19,19 @@ from p2p_labeldp.reports.rounding import digits_up, places_up
 
 def accounted(record: Mapping[str, Any]) -> list[RenderableType]:
     """Returns the output of ``account resampling``."""
-    facts = {
+    rows = {
         "epsilon": f"{places_up(record['epsilon'])} at delta {small(record['delta'])}",
         "local": places_up(record["local_epsilon"]),
     }
     if record["worst_ones"] is not None:
-        facts["worst data"] = f"{record['worst_ones']} ones among the others, direction {record['direction']}"
+        rows["worst data"] = f"{record['worst_ones']} ones among the others, direction {record['direction']}"
     profile = columns("epsilon", "delta")
     for point in record["profile"]:
         profile.add_row(f"{point['epsilon']:g}", small(point["delta"]))
     views = columns("view", "epsilon", "at delta", "method", left=("view", "method"))
     for view in record["views"]:
         views.add_row(view["view"], places_up(view["epsilon"]), small(view["delta"]), view["method"])
-    parts: list[RenderableType] = [paired(facts)]
+    parts: list[RenderableType] = [paired(rows)]
     if record["profile"]:
         parts += [Text(), profile]
     parts += [Text(), views]
@@ -50,7 +50,7 @@ def planned(record: Mapping[str, Any], *, delta: float) -> list[RenderableType]:
 def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: float) -> list[RenderableType]:
     """Returns the output of ``audit``. The verdict names the failed checks, the smallest p-value first."""
     lower = Decimal(record["epsilon_lower"]).quantize(Decimal("0.001"), rounding=ROUND_FLOOR)
-    facts = {
+    rows = {
         "measured": f"epsilon is at least {lower} at delta {small(record['delta'])},"
         f" confidence {record['confidence']:g}; a lower bound, not a guarantee",
         "verdict": ": ".join(filter(None, (record["verdict"], ", ".join(failed)))),
@@ -59,7 +59,7 @@ def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: floa
     checks = columns("check", "p-value", left=("check",))
     for name, p_value in record["conformance"].items():
         checks.add_row(name, f"{p_value:.3g}")
-    parts: list[RenderableType] = [paired(facts)]
+    parts: list[RenderableType] = [paired(rows)]
     if record["conformance"]:
         parts += [Text(), checks]
     if "contract" in record:
@@ -68,7 +68,7 @@ def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: floa
 
 
 def stated(record: Mapping[str, Any]) -> list[RenderableType]:
-    """Returns values by name. Values of a group have the group's name in front."""
+    """Returns one line with name and value for each entry. A nested entry is prefixed with the name of its parent."""
     flat: dict[str, Any] = {}
     for name, value in record.items():
         flat |= {f"{name} {key}": part for key, part in value.items()} if isinstance(value, Mapping) else {name: value}
@@ -77,19 +77,19 @@ def stated(record: Mapping[str, Any]) -> list[RenderableType]:
 
 def reconstructed(record: Mapping[str, Any]) -> list[RenderableType]:
     """Returns the output of ``account reconstruction``, with or without an attack."""
-    promised = {name: value for name, value in record.items() if name != "attack"}
-    parts = stated(promised)
+    bound = {name: value for name, value in record.items() if name != "attack"}
+    parts = stated(bound)
     if "attack" in record:
         attack = record["attack"]
         lower = Decimal(attack["success_lower"]).quantize(Decimal("0.000001"), rounding=ROUND_FLOOR)
-        facts = {
+        rows = {
             "attacked": f"{attack['mechanism']}: {attack['breaches']:,} breaches in {attack['trials']:,} guesses",
             "success": f"{attack['success']:.6g}, standard error {attack['standard_error']:.2g}",
             "posterior": "not known" if attack["posterior"] is None else f"{attack['posterior']:.6g}",
             "measured": f"at least {lower}, confidence {attack['confidence']:g}; a lower bound, not a guarantee",
             "verdict": f"{attack['verdict']}: {'above' if attack['verdict'] == 'fail' else 'within'} the bound",
         }
-        parts += [Text(), paired(facts)]
+        parts += [Text(), paired(rows)]
     return parts
 
 

@@ -59,7 +59,7 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
 
 
 def _aligned(rows: Sequence[Sequence[str]], *, left: int) -> Text:
-    """Returns aligned columns, the first ``left`` of them to the left. Rich would cut its own tables."""
+    """Aligns the first ``left`` columns to the left and the others to the right. A Rich table would truncate cells."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     lines = []
     for row in rows:

@@ -68,7 +68,8 @@ def _summary(result: Result) -> Text:
         "seconds": ", ".join(f"{name} {seconds:.1f}" for name, seconds in result.seconds.items()),
     }
     if result.groups:
-        rows["groups"] = f"{len(result.groups)}; the noisy counts of {len(result.sums)} clusters were unmasked"
+        clusters = f"{len(result.sums)} cluster{'s' * (len(result.sums) != 1)}"
+        rows["groups"] = f"{len(result.groups)}; the noisy counts of {clusters} were unmasked"
     if result.messages is not None:
         size = "" if result.bytes is None else f", {result.bytes / 1e6:,.1f} MB"
         rows["messages"] = f"{result.messages:,}{size}"
@@ -93,7 +94,7 @@ def _verdict(verdict: Verdict) -> Text:
 
 
 def _views(views: list[ViewResult]) -> Text:
-    """Returns the weakest guarantee of all clusters against each adversary. Rich would cut its own tables."""
+    """Returns the weakest guarantee against each adversary, as plain text: a Rich table would truncate cells."""
     rows = [("who learns what", "epsilon", "at delta", "method")]
     for view in views:
         delta = "0" if view.delta == 0 else digits_up(view.delta)

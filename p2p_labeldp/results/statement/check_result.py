@@ -14,7 +14,7 @@ class Status(StrEnum):
     OK = "ok"
     FAILED = "failed"
     UNCHECKED = "not checked"
-    """The available files cannot show it; the text says why."""
+    """The check is not possible with the available files. Its text gives the reason."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

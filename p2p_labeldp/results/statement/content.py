@@ -47,7 +47,7 @@ class StatedCluster(msgspec.Struct, frozen=True, kw_only=True):
     size: int
     flip_probability: float | None
     holding_minimum: int | None
-    """Null for central mechanisms."""
+    """Minimum number of members that must hold an answer; null for central mechanisms."""
     delta: float
     epsilon: float
     local_epsilon: float
@@ -57,7 +57,7 @@ class StatedCluster(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Statement(msgspec.Struct, frozen=True, kw_only=True):
-    """The signed content."""
+    """Signed content of ``guarantee.json``: settings, outcomes and guarantees of one run."""
 
     format: Literal[1]
     learner: str | None

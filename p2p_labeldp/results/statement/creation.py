@@ -15,8 +15,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.protocol.round_outcome import CollectedRoster, Evidence
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import Noisy, Result
-from p2p_labeldp.results.statement import content
-from p2p_labeldp.results.statement import evidence_checks as signed
+from p2p_labeldp.results.statement import content, evidence_checks
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
 
 UNSIGNED = {
@@ -28,12 +27,12 @@ EARLIER_UNSIGNED = {
     Engine.VIRTUAL: "played on an in-memory network whose keys are no secret, by somebody who held every label",
     Engine.POPULATION: "played as arrays, with no learner and no keys, by somebody who held every label",
 }
-"""The same in statements that earlier versions wrote."""
+"""Wording of ``UNSIGNED`` in earlier versions, which verification still accepts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Basis:
-    """What a statement needs besides the result of a run.
+    """Data that a statement needs in addition to the result of a run.
 
     Args:
         engine: How the round was run.
@@ -63,7 +62,7 @@ def files(facts: str, *, result: Result, config: Config, noisy: Noisy, basis: Ba
     statement = state(facts, result=result, config=config, noisy=noisy, basis=basis)
     made = {content.NAME: content.to_file(statement, basis.keys)}
     if basis.evidence is not None:
-        made[signed.NAME] = signed.to_file(basis.evidence)
+        made[evidence_checks.NAME] = evidence_checks.to_file(basis.evidence)
     return made
 
 

@@ -15,12 +15,10 @@ from p2p_labeldp.config import written
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import masked_rounds
+from p2p_labeldp.results import central_mechanisms, masked_rounds
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
-from p2p_labeldp.results.statement import event_summary as happened
-from p2p_labeldp.results.statement import untrusted_files as reading
+from p2p_labeldp.results.statement import event_summary, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed, unchecked
 from p2p_labeldp.results.statement.content import MAX_BYTES, Engine, Statement
 from p2p_labeldp.results.statement.event_summary import Happened
@@ -28,7 +26,7 @@ from p2p_labeldp.results.statement.event_summary import Happened
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Kept:
-    """Content of the other files in the directory.
+    """Content of the files of a run that its statement is compared with.
 
     Args:
         config: Content of ``config.json``.
@@ -50,12 +48,12 @@ def read(directory: Path) -> Kept:
         ConfigurationError: A file is missing or invalid.
     """
     try:
-        config = reading.content_of(directory / "config.json", longest=MAX_BYTES)
-        result = results.from_json(reading.content_of(directory / "result.json", longest=MAX_BYTES))
-        with reading.opened(directory / "facts.jsonl") as file:
-            facts = happened.read(reading.lines_of(file))
-        with reading.opened(directory / "noisy.csv") as file:
-            rows = csv.reader(line.decode("utf-8") for line in reading.lines_of(file))
+        config = untrusted_files.content_of(directory / "config.json", longest=MAX_BYTES)
+        result = results.from_json(untrusted_files.content_of(directory / "result.json", longest=MAX_BYTES))
+        with untrusted_files.opened(directory / "facts.jsonl") as file:
+            summary = event_summary.read(untrusted_files.lines_of(file))
+        with untrusted_files.opened(directory / "noisy.csv") as file:
+            rows = csv.reader(line.decode("utf-8") for line in untrusted_files.lines_of(file))
             next(rows)
             reports = [(int(row[-2]), int(row[-1])) for row in rows]
     except (OSError, ValueError, csv.Error, IndexError, StopIteration) as exc:
@@ -63,7 +61,7 @@ def read(directory: Path) -> Kept:
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {reason}", field="DIR") from exc
     except ConfigurationError as exc:
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {exc}", field="DIR") from exc
-    return Kept(config=config, result=result, facts=facts, reports=reports)
+    return Kept(config=config, result=result, facts=summary, reports=reports)
 
 
 def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
@@ -78,7 +76,7 @@ def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
     yield _reports(statement, kept.facts)
     yield _outcomes(statement, kept.facts)
     yield _noisy(kept)
-    if statement.mechanism.kind == central.MASKED_COUNTS:
+    if statement.mechanism.kind == central_mechanisms.MASKED_COUNTS:
         yield _sums(statement, kept)
     yield _secrecy(statement, kept.facts)
 
@@ -118,44 +116,48 @@ def _result(statement: Statement, result: Result) -> Check:
     return passed(name, f"agrees, for {result.peers} peers in {number_of(len(result.clusters), 'cluster')}")
 
 
-def _rosters(statement: Statement, facts: Happened) -> Check:
+def _rosters(statement: Statement, summary: Happened) -> Check:
     name = "sizes"
     if statement.engine is Engine.POPULATION:
-        if facts.signed or facts.listed:
+        if summary.signed or summary.listed:
             return failed(name, "the events have rosters, but the population engine has none")
         return unchecked(name, "the population engine has no rosters to compare with")
-    if set(facts.signed) != {cluster.id for cluster in statement.clusters} or set(facts.listed) != set(facts.signed):
+    if set(summary.signed) != {cluster.id for cluster in statement.clusters} or set(summary.listed) != set(
+        summary.signed
+    ):
         return failed(name, "the events have rosters of other clusters than stated")
     for cluster in statement.clusters:
-        fact, members = facts.signed[cluster.id], facts.listed[cluster.id]
+        event, members = summary.signed[cluster.id], summary.listed[cluster.id]
         stated = cluster.size, statement.signed_flip(cluster), cluster.delta, cluster.holding_minimum
-        if stated != (fact.size, fact.flip_probability, fact.delta, fact.holding_minimum):
+        if stated != (event.size, event.flip_probability, event.delta, event.holding_minimum):
             return failed(name, f"cluster {cluster.id}: the roster in the events is not the stated one")
         if len(members) != cluster.size or len(set(members)) != cluster.size:
             return failed(name, f"cluster {cluster.id}: the events list {len(set(members))} of {cluster.size} members")
-    if len({member for members in facts.listed.values() for member in members}) != sum(map(len, facts.listed.values())):
+    if len({member for members in summary.listed.values() for member in members}) != sum(
+        map(len, summary.listed.values())
+    ):
         return failed(name, "a peer is listed in two clusters")
     return passed(
         name,
-        f"the events have the same numbers for {number_of(len(facts.signed), 'roster')}",
+        f"the events have the same numbers for {number_of(len(summary.signed), 'roster')}",
     )
 
 
-def _reports(statement: Statement, facts: Happened) -> Check:
+def _reports(statement: Statement, summary: Happened) -> Check:
     name = "reports"
-    if facts.twice:
-        return failed(name, f"the events have {facts.twice[0]} twice")
-    counted = Counter(statement.roster_of(cluster) for cluster, _ in facts.accepted.values())
+    if summary.twice:
+        return failed(name, f"the events have {summary.twice[0]} twice")
+    counted = Counter(statement.roster_of(cluster) for cluster, _ in summary.accepted.values())
     for cluster in statement.clusters:
         if counted[cluster.id] != cluster.reports or cluster.reports > cluster.size:
             text = (
                 f"cluster {cluster.id} of {cluster.size}: {cluster.reports} stated, {counted[cluster.id]} in the events"
             )
             return failed(name, text)
-    if not statement.reports == len(facts.accepted) == sum(cluster.reports for cluster in statement.clusters):
-        return failed(name, f"{statement.reports} stated, {len(facts.accepted)} in the events")
-    listed = {peer: cluster for cluster, peers in facts.listed.items() for peer in peers}
-    for peer, (cluster_id, label) in facts.accepted.items():
+    if not statement.reports == len(summary.accepted) == sum(cluster.reports for cluster in statement.clusters):
+        return failed(name, f"{statement.reports} stated, {len(summary.accepted)} in the events")
+    listed = {peer: cluster for cluster, peers in summary.listed.items() for peer in peers}
+    for peer, (cluster_id, label) in summary.accepted.items():
         if label not in range(statement.num_classes):
             return failed(name, f"a report has label {label}, but there are {statement.num_classes} classes")
         if statement.engine is not Engine.POPULATION and listed.get(peer) != statement.roster_of(cluster_id):
@@ -163,16 +165,16 @@ def _reports(statement: Statement, facts: Happened) -> Check:
     return passed(name, f"{statement.reports}, at most one from each member")
 
 
-def _outcomes(statement: Statement, facts: Happened) -> Check:
+def _outcomes(statement: Statement, summary: Happened) -> Check:
     name, stated = "outcomes", statement.outcomes
     if statement.engine is Engine.DEPLOYMENT:  # the learner knows who reported, but not why others did not
-        told = Counter({Outcome.REPORTED.value: len(facts.accepted)})
-        told[Outcome.UNREACHABLE.value] = sum(map(len, facts.listed.values())) - len(facts.accepted)
+        expected = Counter({Outcome.REPORTED.value: len(summary.accepted)})
+        expected[Outcome.UNREACHABLE.value] = sum(map(len, summary.listed.values())) - len(summary.accepted)
     else:
-        told = facts.outcomes.copy()
-        told[Outcome.FAILED.value] += statement.peers - sum(facts.outcomes.values())
+        expected = summary.outcomes.copy()
+        expected[Outcome.FAILED.value] += statement.peers - sum(summary.outcomes.values())
     if (
-        stated != {outcome: count for outcome, count in told.items() if count}
+        stated != {outcome: count for outcome, count in expected.items() if count}
         or sum(stated.values()) != statement.peers
     ):
         return failed(name, "are not those of the events")
@@ -180,8 +182,10 @@ def _outcomes(statement: Statement, facts: Happened) -> Check:
 
 
 def _noisy(kept: Kept) -> Check:
-    told = [kept.facts.accepted[peer] for peer in sorted(kept.facts.accepted, key=lambda peer: (str(type(peer)), peer))]
-    if told != kept.reports:
+    expected = [
+        kept.facts.accepted[peer] for peer in sorted(kept.facts.accepted, key=lambda peer: (str(type(peer)), peer))
+    ]
+    if expected != kept.reports:
         return failed("noisy.csv", "has other clusters or labels than the events")
     return passed("noisy.csv", "has the clusters and labels of the events; features cannot be checked")
 
@@ -211,14 +215,14 @@ def _sums(statement: Statement, kept: Kept) -> Check:
     return passed(name, f"{number_of(len(counted), 'cluster')} counted by enough members; the labels follow from them")
 
 
-def _secrecy(statement: Statement, facts: Happened) -> Check:
+def _secrecy(statement: Statement, summary: Happened) -> Check:
     name = "who asked whom"
-    if statement.mechanism.kind != central.RESAMPLING:
-        if facts.asks and not statement.has_groups:  # members of a group gossip, which counts as such an event
+    if statement.mechanism.kind != central_mechanisms.RESAMPLING:
+        if summary.asks and not statement.has_groups:  # members of a group gossip, which counts as such an event
             return failed(name, "is in the events, but this mechanism has no label requests")
         return passed(name, "this mechanism has no label requests")
     if statement.seed is not None:
         return passed(name, f"a seeded run: anyone who knows seed {statement.seed} can compute this and every flip")
-    if facts.asks:
+    if summary.asks:
         return failed(name, "is in the events of a run without a seed, so only the local epsilon holds")
     return passed(name, "is not saved")

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.events import (
     Accepted,
     Answered,
@@ -63,34 +63,34 @@ def read(lines: Iterable[bytes]) -> Happened:
     learner, exchanges = set[str](), list[Exchanged]()
     for line in lines:
         digest.update(line)
-        fact = facts.decode(line)
-        match fact:
+        event = events.decode(line)
+        match event:
             case Opened():
-                learner.add(fact.id)
-            case Joined() if fact.id:
-                happened.ids[fact.peer] = fact.id
+                learner.add(event.id)
+            case Joined() if event.id:
+                happened.ids[event.peer] = event.id
             case Signed():
-                if fact.cluster in happened.signed:
-                    happened.twice.append(f"the roster of cluster {fact.cluster}")
-                happened.signed[fact.cluster] = fact
+                if event.cluster in happened.signed:
+                    happened.twice.append(f"the roster of cluster {event.cluster}")
+                happened.signed[event.cluster] = event
             case Listed():
-                happened.listed.setdefault(fact.cluster, []).append(fact.peer)
+                happened.listed.setdefault(event.cluster, []).append(event.peer)
             case Accepted():
-                if fact.peer in happened.accepted:
-                    happened.twice.append(f"a report of peer {fact.peer}")
-                happened.accepted[fact.peer] = fact.cluster, fact.label
+                if event.peer in happened.accepted:
+                    happened.twice.append(f"a report of peer {event.peer}")
+                happened.accepted[event.peer] = event.cluster, event.label
             case Counted():
-                happened.counted.append(fact)
+                happened.counted.append(event)
             case Ended():
-                if fact.peer in ended:
-                    happened.twice.append(f"the end of peer {fact.peer}")
-                ended.add(fact.peer)
-                happened.outcomes[fact.outcome.value] += 1
+                if event.peer in ended:
+                    happened.twice.append(f"the end of peer {event.peer}")
+                ended.add(event.peer)
+                happened.outcomes[event.outcome.value] += 1
             case Exchanged():  # checked at the end, when the learner is known
-                exchanges.append(fact)
+                exchanges.append(event)
             case _:
-                happened.asks += tells_who_asked_whom(fact, learner)
-    happened.asks += sum(tells_who_asked_whom(fact, learner) for fact in exchanges)
+                happened.asks += tells_who_asked_whom(event, learner)
+    happened.asks += sum(tells_who_asked_whom(event, learner) for event in exchanges)
     happened.digest = digest.hexdigest()
     return happened
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.events import Name
@@ -24,7 +24,7 @@ from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.round_outcome import Evidence
-from p2p_labeldp.results.statement import untrusted_files as reading
+from p2p_labeldp.results.statement import untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, cause, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
 from p2p_labeldp.results.statement.event_summary import Happened
@@ -64,7 +64,7 @@ def read(directory: Path) -> Evidence | None:
         ConfigurationError: The file cannot be read.
     """
     try:
-        data = reading.content_of(directory / NAME, longest=MAX_BYTES)
+        data = untrusted_files.content_of(directory / NAME, longest=MAX_BYTES)
     except FileNotFoundError:
         return None
     except OSError as exc:
@@ -102,39 +102,47 @@ def checks(statement: Statement, evidence: Evidence | None, happened: Happened) 
 
 def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
     if hashlib.sha256(envelope).hexdigest() != statement.round:
-        raise Refused("it belongs to another round than stated")
+        raise Refused("the manifest belongs to another round than stated")
     signer = READER.verify(manifests.KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES).peer_id
     if signer.hex() != statement.learner:
-        raise Refused(f"signed by {signer.hex()[: facts.SHORT_ID]}, not by the stated learner")
+        raise Refused(f"signed by {signer.hex()[: events.SHORT_ID]}, not by the stated learner")
     opened = manifests.open_manifest(envelope, keys=READER, learner=signer)
-    terms, mechanism = opened.manifest, statement.mechanism
+    parameters, mechanism = opened.manifest, statement.mechanism
     for name in ("target_epsilon", "flip_probability", "tolerated_loss"):
-        if getattr(terms, name) != getattr(mechanism, name):
-            raise Refused(f"its {name} is {getattr(terms, name)}, not as stated")
-    share = None if terms.masking is None else terms.masking.colluding_share
+        if getattr(parameters, name) != getattr(mechanism, name):
+            raise Refused(f"the manifest's {name} is {getattr(parameters, name)}, not as stated")
+    share = None if parameters.masking is None else parameters.masking.colluding_share
     if share != (mechanism.colluding_share if statement.has_groups else None):
-        raise Refused("it has another mechanism or colluding_share than stated")
-    if terms.masking is not None and mechanism.one_group not in (None, terms.masking.one_group):
-        raise Refused(f"its one_group is {terms.masking.one_group}, not as stated")
-    if len(terms.classes) != statement.num_classes:
-        raise Refused(f"it has {len(terms.classes)} classes, not {statement.num_classes}")
-    if terms.study != (statement.engine is not Engine.DEPLOYMENT):
-        raise Refused("it belongs to a local run" if terms.study else "it belongs to a deployment")
+        raise Refused("the manifest has another mechanism or colluding_share than stated")
+    if parameters.masking is not None and mechanism.one_group not in (None, parameters.masking.one_group):
+        raise Refused(f"the manifest's one_group is {parameters.masking.one_group}, not as stated")
+    if len(parameters.classes) != statement.num_classes:
+        raise Refused(f"the manifest has {len(parameters.classes)} classes, not {statement.num_classes}")
+    if parameters.study != (statement.engine is not Engine.DEPLOYMENT):
+        raise Refused(
+            "the manifest belongs to a local run" if parameters.study else "the manifest belongs to a deployment"
+        )
     return opened
 
 
 def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManifest) -> dict[int, OpenedRoster]:
     envelopes = dict(evidence.rosters)
     if len(envelopes) != len(evidence.rosters) or set(envelopes) != {cluster.id for cluster in statement.clusters}:
-        raise Refused("they belong to other clusters than stated", "rosters")
+        raise Refused("the rosters belong to other clusters than stated", "rosters")
     found = {}
     for cluster in statement.clusters:
         try:
             roster = rosters.open_roster(envelopes[cluster.id], keys=READER, opened=opened, cluster=cluster.id)
         except ProtocolError as exc:
             raise Refused(f"cluster {cluster.id}: {cause(exc)}", "rosters") from exc
-        terms = roster.roster
-        signed = len(roster.members), terms.flip_probability, terms.delta, terms.holding_minimum, roster.digest.hex()
+        parameters = roster.roster
+        signed = (
+            len(roster.members),
+            parameters.flip_probability,
+            parameters.delta,
+            parameters.holding_minimum,
+            roster.digest.hex(),
+        )
         if signed != (
             cluster.size,
             statement.signed_flip(cluster),
@@ -152,11 +160,11 @@ def _check_names(found: dict[int, OpenedRoster], happened: Happened, *, named: b
     for cluster, roster in found.items():
         names = happened.listed.get(cluster, [])
         if len(names) != len(roster.members):
-            raise Refused(f"cluster {cluster}: the facts list other members than were signed", "rosters")
+            raise Refused(f"cluster {cluster}: the events list other members than were signed", "rosters")
         for name, member in zip(names, roster.members, strict=True):
             known = str(name) if named else happened.ids.get(name, "")
             if not member.hex().startswith(known) or (named and known != member.hex()):
-                raise Refused(f"cluster {cluster}: the facts list other members than were signed", "rosters")
+                raise Refused(f"cluster {cluster}: the events list other members than were signed", "rosters")
 
 
 def _check_receipts(
@@ -169,10 +177,10 @@ def _check_receipts(
     }
     digests = [hashlib.sha256(receipt).hexdigest() for _, receipt in evidence.receipts]
     if sorted(digests) != statement.receipts or len(set(digests)) != len(digests):
-        raise Refused("they are not the stated ones")
+        raise Refused("the receipts are not the stated ones")
     reporters = [name for name, _ in evidence.receipts]
     if len(set(reporters)) != len(reporters) or set(reporters) != set(happened.accepted):
-        raise Refused(f"{len(set(reporters))} peers have one, but {len(happened.accepted)} have an accepted report")
+        raise Refused(f"{len(set(reporters))} peers have a receipt, but {len(happened.accepted)} reports were accepted")
     for name, receipt in evidence.receipts:
         cluster, member = members.get(name, (-1, b""))
         try:
@@ -182,11 +190,11 @@ def _check_receipts(
         if signer.hex() != statement.learner:
             raise Refused(f"peer {name}: signed by {signer.hex()[:16]}, not by the learner")
         if content.round_id.hex() != statement.round:
-            raise Refused(f"peer {name}: belongs to another round")
+            raise Refused(f"peer {name}: its receipt belongs to another round")
         if cluster != statement.roster_of(happened.accepted[name][0]) or content.roster != found[cluster].digest:
-            raise Refused(f"peer {name}: belongs to another roster")
+            raise Refused(f"peer {name}: its receipt belongs to another roster")
         if content.reporter != member:
-            raise Refused(f"peer {name}: belongs to another peer")
+            raise Refused(f"peer {name}: its receipt belongs to another peer")
     return f"{len(digests)}, one for each accepted report, signed by the learner for this round and these rosters"
 
 
@@ -218,7 +226,7 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
 
 def _own_cluster(statement: Statement, own: KeptReceipt) -> StatedCluster:
     signer, content = reports.open_receipt(own.receipt, keys=READER)
-    short = facts.SHORT_ID
+    short = events.SHORT_ID
     if content.reporter.hex() != own.peer_id:
         raise Refused(f"belongs to peer {content.reporter.hex()[:short]}, not to {own.peer_id[:short]}")
     if signer.hex() != statement.learner:

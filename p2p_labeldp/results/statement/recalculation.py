@@ -17,9 +17,7 @@ from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.labels import MAX_CLASSES
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import feature_sums, masked_rounds, site_views
-from p2p_labeldp.results import round_guarantees as promise
+from p2p_labeldp.results import central_mechanisms, feature_sums, masked_rounds, round_guarantees, site_views
 from p2p_labeldp.results.ordered_views import ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed
@@ -34,25 +32,25 @@ MAX_CLUSTER_SIZE = 10**7
 def checks(statement: Statement) -> Iterator[Check]:
     """Checks settings, deltas, minimum numbers of answers, flip probabilities, epsilons and views."""
     try:
-        terms = statement.terms()
+        config = statement.terms()
         _check_ranges(statement)
     except ConfigurationError as exc:
         yield failed("terms", str(exc))
         return
     yield passed("terms", _terms(statement))
-    peer_made = statement.mechanism.kind == central.RESAMPLING
+    peer_made = statement.mechanism.kind == central_mechanisms.RESAMPLING
     if peer_made:
         yield _deltas(statement)
-        yield _holding_minima(statement, terms)
-        yield _flips(statement, terms)
+        yield _holding_minima(statement, config)
+        yield _flips(statement, config)
     elif statement.has_groups:
-        yield _holding_minima(statement, terms)
+        yield _holding_minima(statement, config)
     try:
-        clusters, views = _calculated(statement, terms)
+        clusters, views = _calculated(statement, config)
     except (LabelDPError, ValueError, ArithmeticError) as exc:
         yield failed("epsilons", f"cannot be calculated from the stated values: {exc}")
         return
-    yield _epsilons(statement, clusters, terms, sized=peer_made or statement.has_groups)
+    yield _epsilons(statement, clusters, config, sized=peer_made or statement.has_groups)
     yield _views(statement, views)
 
 
@@ -74,7 +72,7 @@ def _check_ranges(statement: Statement) -> None:
     if not 2 <= statement.num_classes <= MAX_CLASSES:
         raise ConfigurationError(f"{statement.num_classes} stated; 2 to {MAX_CLASSES} are allowed", field="num_classes")
     if statement.engine is not Engine.POPULATION:
-        if statement.mechanism.kind not in central.RUN_BY_PEERS:
+        if statement.mechanism.kind not in central_mechanisms.RUN_BY_PEERS:
             raise ConfigurationError(f"{statement.mechanism.kind} needs the population engine", field="mechanism.kind")
         if statement.exchange == PERMUTE:
             raise ConfigurationError(f"{PERMUTE} needs the population engine", field="exchange")
@@ -93,11 +91,11 @@ def _deltas(statement: Statement) -> Check:
     return passed("deltas", f"1/s^2 in {number_of(len(statement.clusters), 'cluster')}")
 
 
-def _holding_minima(statement: Statement, terms: Config) -> Check:
-    loss = terms.mechanism.tolerated_loss
+def _holding_minima(statement: Statement, config: Config) -> Check:
+    loss = config.mechanism.tolerated_loss
     for cluster in statement.clusters:
         needed = cluster.size
-        if terms.exchange.kind != PERMUTE:
+        if config.exchange.kind != PERMUTE:
             needed = planning.holding_minimum(cluster.size, loss)
         if cluster.holding_minimum != needed:
             stated = f"cluster {cluster.id}: {cluster.holding_minimum} stated, {needed} of {cluster.size} needed"
@@ -105,8 +103,8 @@ def _holding_minima(statement: Statement, terms: Config) -> Check:
     return passed("holding minima", f"as calculated from the sizes and a tolerated loss of {loss:g}")
 
 
-def _flips(statement: Statement, terms: Config) -> Check:
-    given = terms.mechanism.flip_probability
+def _flips(statement: Statement, config: Config) -> Check:
+    given = config.mechanism.flip_probability
     for cluster in statement.clusters:
         if cluster.flip_probability is None:
             return failed("flips", f"cluster {cluster.id}: none stated")
@@ -116,37 +114,37 @@ def _flips(statement: Statement, terms: Config) -> Check:
     return passed("flips", f"at least {least:.5g}" + (", as configured" if given is not None else ""))
 
 
-def _calculated(statement: Statement, terms: Config) -> tuple[list[ClusterResult], list[ViewResult]]:
+def _calculated(statement: Statement, config: Config) -> tuple[list[ClusterResult], list[ViewResult]]:
     classes, sizes = statement.num_classes, [cluster.size for cluster in statement.clusters]
     if statement.mechanism.kind == feature_sums.KIND:
-        planned = feature_sums.configured(terms.mechanism, num_classes=classes, peers=sum(sizes))
+        planned = feature_sums.configured(config.mechanism, num_classes=classes, peers=sum(sizes))
         return feature_sums.guarantees(planned, sizes)
-    if statement.mechanism.kind != central.RESAMPLING:
-        mechanism = central.mechanism_of(terms, classes)
+    if statement.mechanism.kind != central_mechanisms.RESAMPLING:
+        mechanism = central_mechanisms.mechanism_of(config, classes)
         if statement.has_groups:
             assert isinstance(mechanism, MaskedCounts)
             return masked_rounds.of_rosters(mechanism, {group.id: group.size for group in statement.clusters})
-        return central.of_clusters(mechanism, sizes), central.of_views(mechanism, sizes)
-    rosters = [_roster(cluster, terms) for cluster in statement.clusters]
-    clusters = promise.of_clusters(rosters, terms, classes)
-    return clusters, promise.of_views(rosters, clusters, terms, classes)
+        return central_mechanisms.of_clusters(mechanism, sizes), central_mechanisms.of_views(mechanism, sizes)
+    rosters = [_roster(cluster, config) for cluster in statement.clusters]
+    clusters = round_guarantees.of_clusters(rosters, config, classes)
+    return clusters, round_guarantees.of_views(rosters, clusters, config, classes)
 
 
-def _roster(cluster: StatedCluster, terms: Config) -> CollectedRoster:
+def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
     """Returns the roster of a cluster. Delta and minimum are calculated from the size, not taken from the statement."""
-    permuted = terms.exchange.kind == PERMUTE
+    permuted = config.exchange.kind == PERMUTE
     if cluster.flip_probability is None:
-        raise ConfigurationError("missing", field="flip_probability")
+        raise ConfigurationError("missing; each cluster of a resampling round must state one", field="flip_probability")
     return CollectedRoster(
         cluster.id,
         cluster.size,
         cluster.flip_probability,
         planning.roster_delta(cluster.size),
-        cluster.size if permuted else planning.holding_minimum(cluster.size, terms.mechanism.tolerated_loss),
+        cluster.size if permuted else planning.holding_minimum(cluster.size, config.mechanism.tolerated_loss),
     )
 
 
-def _epsilons(statement: Statement, clusters: list[ClusterResult], terms: Config, *, sized: bool) -> Check:
+def _epsilons(statement: Statement, clusters: list[ClusterResult], config: Config, *, sized: bool) -> Check:
     for stated, found in zip(statement.clusters, clusters, strict=True):
         for name in ("flip_probability", "delta", "epsilon", "local_epsilon"):
             ours, theirs = getattr(found, name), getattr(stated, name)
@@ -155,7 +153,7 @@ def _epsilons(statement: Statement, clusters: list[ClusterResult], terms: Config
                 return failed("epsilons", text)
         if stated.id != found.id or (not sized and stated.holding_minimum is not None):
             return failed("epsilons", f"cluster {stated.id}: its values do not fit the mechanism")
-    target = terms.mechanism.target_epsilon
+    target = config.mechanism.target_epsilon
     worst = max((cluster.epsilon for cluster in clusters), default=0.0)
     if target is not None and not worst <= target * (1 + TOLERANCE):
         return failed("epsilons", f"{worst:g} calculated, above the target {target:g}")

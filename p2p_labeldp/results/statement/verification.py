@@ -12,11 +12,7 @@ from pathlib import Path
 
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, renaming_field
 from p2p_labeldp.network.store import KeptReceipt
-from p2p_labeldp.results.statement import content
-from p2p_labeldp.results.statement import directory_checks as kept_files
-from p2p_labeldp.results.statement import evidence_checks as signed
-from p2p_labeldp.results.statement import recalculation as accountant
-from p2p_labeldp.results.statement import untrusted_files as reading
+from p2p_labeldp.results.statement import content, directory_checks, evidence_checks, recalculation, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, Status, cause, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Stated, Statement
 from p2p_labeldp.results.statement.creation import EARLIER_UNSIGNED, UNSIGNED
@@ -54,13 +50,11 @@ def verify(path: str | Path, *, learner: str | None = None, receipt: KeptReceipt
     place = Path(path)
     file = place / content.NAME if place.is_dir() else place
     try:
-        data = reading.content_of(file, longest=content.MAX_BYTES)
+        data = untrusted_files.content_of(file, longest=content.MAX_BYTES)
     except (OSError, ValueError) as exc:  # a path with a null character is a ValueError
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise ConfigurationError(f"{str(file)!r} cannot be read: {reason}", field="DIR") from exc
-    with renaming_field(
-        {} if place.is_dir() else {content.NAME: repr(str(file))}
-    ):  # errors name the file that the user gave
+    with renaming_field({} if place.is_dir() else {content.NAME: repr(str(file))}):  # name the user's file
         stated = content.from_file(data)
     checks = list(_checks(stated, place if place.is_dir() else None, learner=learner, receipt=receipt))
     return Verification(statement=stated.statement, checks=checks)
@@ -71,24 +65,24 @@ def _checks(
 ) -> Iterator[Check]:
     statement = stated.statement
     yield _signature(stated, learner=learner, receipt=receipt)
-    yield from accountant.checks(statement)
+    yield from recalculation.checks(statement)
     if directory is None:
         yield unchecked("facts", "sizes and counts can only be checked with the directory of the run")
         if statement.learner is not None:
             yield unchecked("receipts", f"{len(statement.receipts)} stated; this needs the directory of the run")
     else:
-        kept = kept_files.read(directory)
-        yield from kept_files.checks(statement, kept)
-        yield from signed.checks(statement, signed.read(directory), kept.facts)
+        kept = directory_checks.read(directory)
+        yield from directory_checks.checks(statement, kept)
+        yield from evidence_checks.checks(statement, evidence_checks.read(directory), kept.facts)
     if receipt is not None:
-        yield signed.check_own(statement, receipt, alone=directory is None)
+        yield evidence_checks.check_own(statement, receipt, alone=directory is None)
         if directory is None:
             yield unchecked(
                 "cluster size",
                 "your receipt names its roster, not the number of members, so this needs the directory of the run. If"
                 " the cluster was smaller than stated, only the local epsilon holds",
             )
-    yield _coins(statement)
+    yield _randomness(statement)
 
 
 def _signature(stated: Stated, *, learner: str | None, receipt: KeptReceipt | None) -> Check:
@@ -117,7 +111,7 @@ def _signature(stated: Stated, *, learner: str | None, receipt: KeptReceipt | No
     return passed(name, f"by {signer.hex()}; --learner-key ID checks whether this is the expected learner")
 
 
-def _coins(statement: Statement) -> Check:
+def _randomness(statement: Statement) -> Check:
     if statement.seed is not None:
         text = f"known seed {statement.seed}: anyone can compute every flip, so no epsilon holds"
     else:

@@ -18,7 +18,7 @@ CONFIDENCE = 0.95
 
 
 def interval(shares: Sequence[float], *, held_out: int, trained_on: int) -> tuple[float, float]:
-    """Ends of the interval, within [0, 1].
+    """Returns the 95 % confidence interval of the mean accuracy, clipped to [0, 1].
 
     Args:
         shares: The accuracy of each trial; at least 2.

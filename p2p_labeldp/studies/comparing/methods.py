@@ -14,7 +14,7 @@ import numpy as np
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.learning import dp_sgd as dpsgd
+from p2p_labeldp.learning import dp_sgd
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.staged_rr import OneStageRR, TwoStageRR
@@ -64,7 +64,7 @@ TWO_STAGE = Method(
     key="two_stage_rr",
     name="RRWithPrior, 2 stages",
     trusted="nobody",
-    releases="noisy labels, told in two turns",
+    releases="noisy labels, released in two stages",
     against="everybody",
 )
 UNIFORM_RR = Method(key="uniform_rr", name="UniformRR", trusted="nobody", releases=NOISY, against="everybody")
@@ -118,7 +118,7 @@ def central_delta(roster_delta: float, trained_on: int) -> float:
 
 
 def trainer(*, epsilon: float, delta: float) -> DPSGD:
-    """DP-SGD within ``epsilon`` at ``delta`` for tables that differ in one row, exactly.
+    """Returns the DP-SGD settings that exactly meet (``epsilon``, ``delta``) for tables that differ in one row.
 
     Exchanging a row moves a clipped sum by up to twice the clip, and all steps see all rows: together they are one
     Gaussian release, of mu = 2 sqrt(T) over the noise multiplier.
@@ -143,4 +143,4 @@ def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
     weights = chosen.fit(
         (split.train_features - mean) / deviation, split.train_labels, num_classes=len(split.label_space), rng=rng
     )
-    return float(np.mean(dpsgd.predict(weights, (split.test_features - mean) / deviation) == split.test_labels))
+    return float(np.mean(dp_sgd.predict(weights, (split.test_features - mean) / deviation) == split.test_labels))

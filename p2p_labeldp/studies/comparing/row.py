@@ -20,7 +20,7 @@ READS = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Compared:
-    """One mechanism.
+    """Accuracy and guarantee of one mechanism in a comparison.
 
     Args:
         key: Name for programs.
@@ -82,7 +82,7 @@ class Comparison(Tabular):
     model: str
 
     def frame(self) -> pd.DataFrame:
-        """A row for each mechanism."""
+        """Returns a data frame with a row for each mechanism."""
         return frame_of(asdict(row) for row in self.rows)
 
     def __repr__(self) -> str:
@@ -94,5 +94,5 @@ class Comparison(Tabular):
 
 
 def plain(found: Comparison) -> dict[str, Any]:
-    """Values for JSON; infinities are still floats."""
+    """Returns the comparison as a dictionary for JSON output. Infinities are still floats."""
     return {"warning": READS, "confidence": CONFIDENCE, **asdict(found)}

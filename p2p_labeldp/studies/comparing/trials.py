@@ -17,15 +17,12 @@ from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.config import Config, Mechanism
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import Prepared
-from p2p_labeldp.experiment import run_round as playing
-from p2p_labeldp.experiment import training as learning
+from p2p_labeldp.experiment import Prepared, run_round, training
 from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.randomness import Stream
-from p2p_labeldp.reports import explanations as words
-from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import round_guarantees as promise
+from p2p_labeldp.reports import explanations
+from p2p_labeldp.results import central_mechanisms, round_guarantees
 from p2p_labeldp.results.result import ClusterResult, Noisy
 from p2p_labeldp.studies.comparing import methods
 from p2p_labeldp.studies.comparing.confidence_interval import interval
@@ -34,7 +31,7 @@ from p2p_labeldp.studies.comparing.row import Compared, Comparison
 
 TRIALS, MOST_TRIALS = 10, 1000
 _TRAINER = 1
-"""Ordinal in the curator's stream: DP-SGD shares no random value with a mechanism."""
+"""Index of DP-SGD's generator in the curator's random stream, so that it shares no values with other mechanisms."""
 
 
 @dataclass(slots=True)
@@ -74,7 +71,7 @@ def compare(
         on_trial: Called with the number of each trial, from 1, once the trial is known to be possible.
 
     Raises:
-        ConfigurationError: Something is impossible for one of the mechanisms.
+        ConfigurationError: The settings are invalid for one of the mechanisms.
     """
     epsilon = check(config, seed=seed, trials=trials)
     public = experiment.PUBLIC_SEED if seed is None else seed
@@ -91,13 +88,13 @@ def compare(
         )
         on_trial(number + 1)
         sizes.update(one.sizes.tolist())
-        _play_all(one, epsilon, tallies)
+        _run_all(one, epsilon, tallies)
     delta = methods.central_delta(tallies[methods.RESAMPLING].delta, len(one.split.train_labels))
     chosen = methods.trainer(epsilon=epsilon, delta=delta)
     spent = methods.trainers_epsilon(chosen, delta)
     for number in range(trials):  # read again, since the data of all trials may not fit into memory at once
         split = experiment.split_of(config, seed=public + number, table=table, data_directory=data_directory)
-        accuracy = methods.measured(chosen, split, _trainers_coins(None if seed is None else seed + number))
+        accuracy = methods.measured(chosen, split, _trainer_rng(None if seed is None else seed + number))
         tallies[methods.DP_SGD].add(accuracy, spent, delta, math.inf)
     trained_on, held_out = len(one.split.train_labels), len(one.split.test_labels)
     return Comparison(
@@ -124,9 +121,9 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
     if seed is not None:
         randomness.check_seed(seed)
         randomness.check_seed(seed + trials - 1)
-    if config.mechanism.kind != central.RESAMPLING or config.exchange.kind != "resample":
-        given = "mechanism.kind" if config.mechanism.kind != central.RESAMPLING else "exchange.kind"
-        raise ConfigurationError("given; a comparison plays all mechanisms", field=given)
+    if config.mechanism.kind != central_mechanisms.RESAMPLING or config.exchange.kind != "resample":
+        given = "mechanism.kind" if config.mechanism.kind != central_mechanisms.RESAMPLING else "exchange.kind"
+        raise ConfigurationError("given, but a comparison runs all mechanisms; leave it out", field=given)
     if config.mechanism.target_epsilon is None:
         raise ConfigurationError(
             "given; mechanisms are compared at one mechanism.target_epsilon", field="mechanism.flip_probability"
@@ -134,46 +131,46 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
     return config.mechanism.target_epsilon
 
 
-def _play_all(one: Prepared, epsilon: float, tallies: Mapping[Method, _Tally]) -> None:
+def _run_all(one: Prepared, epsilon: float, tallies: Mapping[Method, _Tally]) -> None:
     """Runs one trial of all mechanisms except DP-SGD, whose delta depends on the clusters of all trials."""
-    played = _played(one)
-    promised = promise.of_clusters(played.rosters, one.config, len(one.split.label_space))
-    tallies[methods.RESAMPLING].add(_accuracy(one, played.noisy), *_worst(promised))
-    for method, mechanism in _in_one_place(one, epsilon):
+    result = _run(one)
+    guarantees = round_guarantees.of_clusters(result.rosters, one.config, len(one.split.label_space))
+    tallies[methods.RESAMPLING].add(_accuracy(one, result.noisy), *_worst(guarantees))
+    for method, mechanism in _central_mechanisms(one, epsilon):
         released = dataclasses.replace(one, mechanism=mechanism)
-        promised = central.of_clusters(mechanism, one.sizes.tolist())
-        tallies[method].add(_accuracy(released, _played(released).noisy), *_worst(promised))
-    for method, accuracy in zip((methods.NONE, methods.MAJORITY), learning.yardsticks(one), strict=True):
+        guarantees = central_mechanisms.of_clusters(mechanism, one.sizes.tolist())
+        tallies[method].add(_accuracy(released, _run(released).noisy), *_worst(guarantees))
+    for method, accuracy in zip((methods.NONE, methods.MAJORITY), training.yardsticks(one), strict=True):
         tallies[method].add(accuracy, math.inf, 0.0, math.inf)
 
 
 def _accuracy(prepared: Prepared, noisy: Noisy) -> float:
     """Returns the accuracy of a model trained on the released labels."""
-    model = learning.fit(prepared, noisy)
+    model = training.fit(prepared, noisy)
     if model is None:
         raise ConfigurationError(
             f"{prepared.config.policy.minimum_size} given; no cluster of a trial has so many members",
             field="policy.minimum_size",
         )
-    return learning.measured(prepared, model)
+    return training.measured(prepared, model)
 
 
-def _played(prepared: Prepared) -> RoundResult:
-    return playing.play(prepared, playing.Silence())
+def _run(prepared: Prepared) -> RoundResult:
+    return run_round.play(prepared, run_round.Silence())
 
 
-def _worst(promised: Sequence[ClusterResult]) -> tuple[float, float, float]:
+def _worst(guarantees: Sequence[ClusterResult]) -> tuple[float, float, float]:
     return (
-        max(cluster.epsilon for cluster in promised),
-        max(cluster.delta for cluster in promised),
-        max(cluster.local_epsilon for cluster in promised),
+        max(cluster.epsilon for cluster in guarantees),
+        max(cluster.delta for cluster in guarantees),
+        max(cluster.local_epsilon for cluster in guarantees),
     )
 
 
-def _in_one_place(prepared: Prepared, epsilon: float) -> list[tuple[Method, LabelMechanism]]:
+def _central_mechanisms(prepared: Prepared, epsilon: float) -> list[tuple[Method, LabelMechanism]]:
     num_classes = len(prepared.split.label_space)
     found = [
-        (method, central.mechanism_of(_of_kind(prepared.config, method.key), num_classes))
+        (method, central_mechanisms.mechanism_of(_of_kind(prepared.config, method.key), num_classes))
         for method in (methods.MASKED_COUNTS, methods.UNIFORM_RR, methods.CLUSTER_RR)
     ]
     for method in (methods.TWO_STAGE, methods.ONE_STAGE):
@@ -186,7 +183,7 @@ def _of_kind(config: Config, kind: str) -> Config:
     return msgspec.structs.replace(config, mechanism=chosen)
 
 
-def _trainers_coins(seed: int | None) -> np.random.Generator:
+def _trainer_rng(seed: int | None) -> np.random.Generator:
     if seed is None:
         return np.random.default_rng(randomness.curator(None).getrandbits(256))
     found: np.random.Generator = randomness.numpy_generator(seed, Stream.CURATOR, _TRAINER)
@@ -209,5 +206,7 @@ def _row(method: Method, tally: _Tally, held_out: int, trained_on: int) -> Compa
         local_epsilon=tally.local_epsilon,
         trusted=method.trusted,
         releases=method.releases,
-        guarantee=words.guarantee(tally.epsilon, tally.delta, against=method.against, neighbours=method.neighbours),
+        guarantee=explanations.guarantee(
+            tally.epsilon, tally.delta, against=method.against, neighbours=method.neighbours
+        ),
     )

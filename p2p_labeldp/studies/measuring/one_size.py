@@ -18,8 +18,7 @@ import numpy as np
 import p2p_labeldp
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import published_bounds as theorems
-from p2p_labeldp.accounting import shuffle, targets
+from p2p_labeldp.accounting import published_bounds, shuffle, targets
 from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.accounting.views import PERMUTE, views
@@ -34,7 +33,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, largest_flip, local_epsilon
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
-from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.studies.measuring import own_mechanism
 from p2p_labeldp.studies.measuring.peer_source import PEERS, NetworkSource, unwatched
 from p2p_labeldp.studies.measuring.population_source import PopulationSource
@@ -81,21 +80,21 @@ class Question:
     table: UserTable | None = None
 
     def __post_init__(self) -> None:
-        if self.config.mechanism.kind != central.RESAMPLING:
+        if self.config.mechanism.kind != central_mechanisms.RESAMPLING:
             raise ConfigurationError(
-                f"{self.config.mechanism.kind!r} given; 'resampling' is what is measured", field="mechanism.kind"
+                f"{self.config.mechanism.kind!r} given; only 'resampling' can be measured", field="mechanism.kind"
             )
         if self.config.exchange.kind == PERMUTE:
             raise ConfigurationError(
-                f"{PERMUTE!r} given; 'resample' is what is measured, the shuffle stands beside it in every row",
+                f"{PERMUTE!r} given; only 'resample' can be measured, and each row also has a shuffler's epsilon",
                 field="exchange.kind",
             )
         name = self.config.data.name
         if name is None:
-            raise ConfigurationError("given; what is measured is a data set with a name", field="data.csv")
+            raise ConfigurationError("given, but only named data sets can be measured; set data.name", field="data.csv")
         classes = len(datasets.label_space_of(name) if self.table is None else self.table.label_space)
         if classes != 2:
-            raise ConfigurationError(f"{name!r} has {classes} classes; audits are of 2", field="data.name")
+            raise ConfigurationError(f"{name!r} has {classes} classes; an audit needs exactly 2", field="data.name")
         flip = self.config.mechanism.flip_probability
         if flip is not None and flip > largest_flip():
             raise ConfigurationError(
@@ -107,7 +106,7 @@ class Question:
         if self.mechanism is not None:
             if self.engine != POPULATION:
                 raise ConfigurationError(
-                    f"{self.engine!r} given; a mechanism of one's own runs by itself", field="engine"
+                    f"{self.engine!r} given; a mechanism of your own needs no engine", field="engine"
                 )
             own_mechanism.load_flipping(self.mechanism, flip_probability=0.25)
         elif self.engine != POPULATION:
@@ -117,7 +116,7 @@ class Question:
             raise ConfigurationError(f"{self.confidence} given; above 0 and below 1 is needed", field="confidence")
 
     def network(self, size: int, flip: float) -> NetworkSource:
-        """The real peers that are measured."""
+        """Returns the source of audited rounds with real peers, for this cluster size and flip probability."""
         return NetworkSource(
             engine=self.engine, cluster_size=size, flip_probability=flip, seed=self.seed, peers=self.peers
         )
@@ -130,7 +129,7 @@ class Question:
 
     @property
     def measured(self) -> tuple[str, int | None, str]:
-        """Engine, peers of a round and mechanism, as a row names them."""
+        """Values of the fields ``engine``, ``peers`` and ``mechanism`` in the rows of this measurement."""
         named = "" if self.mechanism is None else own_mechanism.fingerprint(self.mechanism)
         return self.engine, (None if self.engine == POPULATION else self.peers), named
 
@@ -166,7 +165,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
 
     Args:
         question: Settings of the measurement.
-        size: s.
+        size: Number of members.
         playing: Called when a round of real peers begins, with its number and the number of rounds.
 
     Raises:
@@ -174,7 +173,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
         TransportError: Processes that could not be started.
     """
     flip, delta = claimed_flip(question, question.check_size(size)), roster_delta(size)
-    mate = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
+    with_colluder = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
     audited = audited_at(size=size, flip=flip, question=question, playing=playing)
     private, non_private, typical = _accuracy(question, size, flip)
     engine, peers, mechanism = question.measured
@@ -183,11 +182,11 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
         flip_probability=flip,
         delta=delta,
         local_epsilon=local_epsilon(flip),
-        paper_epsilon=theorems.paper_epsilon(cluster_size=size, flip_probability=flip),
+        paper_epsilon=published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip),
         epsilon=resampling.epsilon(cluster_size=size, flip_probability=flip, delta=delta),
         shuffle_epsilon=shuffle.epsilon(cluster_size=size, flip_probability=flip, delta=delta),
-        mate_epsilon=mate.epsilon,
-        mate_delta=mate.delta,
+        mate_epsilon=with_colluder.epsilon,
+        mate_delta=with_colluder.delta,
         epsilon_lower=audited.bound.epsilon_lower,
         confidence=audited.bound.confidence,
         direction=audited.bound.direction,
@@ -250,7 +249,7 @@ def _sources(question: Question, size: int, flip: float) -> tuple[DrawsOnes, Dra
 
 
 def _accuracy(question: Question, size: int, flip: float) -> tuple[float | None, float | None, float | None]:
-    """Means of private and non-private accuracy, and the median size of the clusters."""
+    """Returns the mean private accuracy, the mean non-private accuracy, and the median cluster size."""
     config = question.config
     if not question.accuracy:
         return None, None, None
@@ -277,7 +276,7 @@ def _accuracy(question: Question, size: int, flip: float) -> tuple[float | None,
 
 
 def _release(question: Question, size: int, flip: float, seed: int) -> experiment.Release | None:
-    """Applies a user's mechanism to the labels of one cluster."""
+    """Returns a function that applies the user's mechanism to one cluster's labels; None without a mechanism."""
     reference = question.mechanism
     if reference is None:
         return None

@@ -25,14 +25,14 @@ CLASSES = 2
 
 
 def load(reference: str, *, flip_probability: float | None = None) -> Mechanism:
-    """The mechanism that ``reference`` names.
+    """Returns the mechanism that ``reference`` names.
 
     Args:
         reference: ``module:object`` or ``file.py:object``.
         flip_probability: Passed to the class or function; None leaves its default.
 
     Raises:
-        ConfigurationError: No such file, module or object, code that fails, or an object that is no mechanism.
+        ConfigurationError: No such file, module or object, code that fails, or an object that is not a mechanism.
     """
     place, separator, name = reference.rpartition(":")
     if not (separator and place and name):
@@ -44,7 +44,7 @@ def load(reference: str, *, flip_probability: float | None = None) -> Mechanism:
     if isinstance(found, type) or not hasattr(found, "sample"):
         found = _made(found, name, flip_probability)
     if not isinstance(found, Mechanism):
-        raise ConfigurationError(f"{name} is no mechanism: it needs classes and sample(labels, rng)", field=FIELD)
+        raise ConfigurationError(f"{name} is not a mechanism: it needs classes and sample(labels, rng)", field=FIELD)
     return found
 
 
@@ -57,15 +57,15 @@ def load_flipping(reference: str, *, flip_probability: float | None = None) -> M
     found = load(reference, flip_probability=flip_probability)
     if not flips(found):
         raise ConfigurationError(
-            f"{reference} has no flip_probability, or not {CLASSES} classes: what it promises is not resampling's;"
-            " the audit command takes it",
+            f"{reference} has no flip_probability, or not {CLASSES} classes, so it cannot be measured as resampling;"
+            " use the audit command",
             field=FIELD,
         )
     return found
 
 
 def flips(mechanism: Mechanism) -> bool:
-    """Whether it claims to be resampling with binary labels."""
+    """Returns whether the mechanism claims to be resampling: it has two classes and a flip probability."""
     return mechanism.classes == CLASSES and getattr(mechanism, "flip_probability", None) is not None
 
 
@@ -123,6 +123,6 @@ def _made(maker: Callable[..., Any], name: str, flip_probability: float | None) 
 
 
 def _line(exc: Exception) -> str:
-    """The error's kind and the first line of what it says."""
+    """Returns the exception's type and the first line of its message."""
     text = str(exc).splitlines()
     return f"{type(exc).__name__}: {text[0]}" if text else type(exc).__name__

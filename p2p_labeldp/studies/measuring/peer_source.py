@@ -19,7 +19,7 @@ import numpy.typing as npt
 from p2p_labeldp.auditing import Rounds, rounds_of_facts
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines import phase_lengths as pace
+from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Name
@@ -48,7 +48,7 @@ class NetworkSource:
     Args:
         engine: One of ``ENGINES``.
         cluster_size: s, from 2 to the largest size of a roster.
-        flip_probability: f.
+        flip_probability: Probability that a member flips its label.
         seed: Seed of the run. Each round's seed derives from it, the cluster size and the round's number.
         peers: Largest number of peers in a round. A round has at least one cluster.
         playing: Called when a round begins, with its number and the number of rounds.
@@ -90,7 +90,7 @@ class NetworkSource:
         Lost reports, which can occur on a busy computer, count as not observed.
 
         Raises:
-            ConfigurationError: Another shape.
+            ConfigurationError: ``labels`` has another shape.
             TransportError: Processes that could not be started.
         """
         if labels.ndim != 2 or labels.shape[1] != self.cluster_size or len(labels) % self.clusters:
@@ -101,25 +101,25 @@ class NetworkSource:
         runs = []
         for number, batch in enumerate(batches):
             self.playing(number + 1, len(batches))
-            runs.append(self._facts(batch, number))
+            runs.append(self._events(batch, number))
         clusters: dict[Name, int] = dict(enumerate(np.repeat(np.arange(self.clusters), self.cluster_size).tolist()))
         (rounds,) = rounds_of_facts(
             *runs, labels=[dict(enumerate(batch.tolist())) for batch in batches], clusters=clusters
         )
         return rounds
 
-    def _facts(self, labels: Array, number: int) -> list[Event]:
-        study = self._study(labels, self._seed(number))
-        played = import_module(f"p2p_labeldp.engines.{_MODULES[self.engine]}").play(study)  # HTTP takes half a second
-        facts: list[Event] = played.facts
-        return facts
+    def _events(self, labels: Array, number: int) -> list[Event]:
+        study = self._local_round(labels, self._seed(number))
+        result = import_module(f"p2p_labeldp.engines.{_MODULES[self.engine]}").play(study)  # HTTP takes half a second
+        events: list[Event] = result.facts
+        return events
 
-    def _study(self, labels: Array, seed: int) -> LocalRound:
+    def _local_round(self, labels: Array, seed: int) -> LocalRound:
         centres = np.arange(self.clusters, dtype=np.float64)[:, None]
         clustering = Clustering(
             mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(self.clusters)
         )
-        chosen = pace.phases(peers=len(labels), engine=self.engine)
+        chosen = phase_lengths.phases(peers=len(labels), engine=self.engine)
         return LocalRound(
             terms=RoundParameters(
                 classes=("0", "1"),

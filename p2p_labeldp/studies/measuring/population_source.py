@@ -17,7 +17,7 @@ from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_ROUNDS = 10**8
-"""Limit of one draw: its counts, 8 bytes each, stay below a gigabyte."""
+"""Maximum number of rounds in one draw, so that their counts of 8 bytes each stay below a gigabyte."""
 
 Array = npt.NDArray[np.integer[Any]]
 
@@ -30,11 +30,11 @@ def unwatched(rounds: int) -> None:
 class PopulationSource:
     """Runs one cluster as often as an audit needs. Each call has its own round number, and so its own random choices.
 
-    Within a call, repetition c has the peers c s to c s + s - 1, so that the repetitions are independent.
+    Within a call, repetition c has the s peers from number c * s on, so that the repetitions are independent.
 
     Args:
-        cluster_size: s.
-        flip_probability: f.
+        cluster_size: Number of members, s.
+        flip_probability: Probability that a member flips its label.
         seed: Seed of all random choices.
         exchange: ``resample``, or ``permute``, which an audit of the resampling must catch.
         first_round: Round number of the first draw, to keep apart sources that share a seed.
@@ -83,7 +83,7 @@ class PopulationSource:
                 f"shape {labels.shape} given; (rows, {self.cluster_size}) is needed", field="labels"
             )
         rows, size = labels.shape
-        played = population.play(
+        result = population.play(
             labels.ravel(),
             np.repeat(np.arange(rows), size),
             [self.flip_probability] * rows,
@@ -93,9 +93,9 @@ class PopulationSource:
         )
         return Rounds(
             labels=labels,
-            flipped=played.flipped.reshape(rows, size),
-            mates=played.mates.reshape(rows, size) - np.arange(rows)[:, None] * size,
-            reports=played.reports.reshape(rows, size),
+            flipped=result.flipped.reshape(rows, size),
+            mates=result.mates.reshape(rows, size) - np.arange(rows)[:, None] * size,
+            reports=result.reports.reshape(rows, size),
         )
 
     def _next_round(self) -> int:

@@ -19,7 +19,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     flip_probability: float
     """Flip probability f, given or planned for this size."""
     delta: float
-    """1/s^2."""
+    """Delta of the guarantees against the learner alone, 1/s^2."""
     local_epsilon: float
     """ln((1 - f)/f): against the learner with everyone, at delta 0."""
     paper_epsilon: float
@@ -53,14 +53,14 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     verdict: str
     """Result of the conformance tests: ``pass`` or ``fail``."""
     least_p_value: float
-    """Smallest p-value of these tests."""
+    """Smallest p-value of the conformance tests."""
     accuracy: float | None
     """Mean accuracy on held-out rows, with flip probability f and clusters of at least s members; null if the data has
     fewer than s rows."""
     accuracy_non_private: float | None
     """Accuracy of a model trained on the true labels."""
     accuracy_cluster_size: float | None
-    """Median size of the clusters of those rounds; merging makes it larger than s."""
+    """Median cluster size in the runs that measured the accuracy. Merging makes it larger than s."""
     config_hash: str
     """SHA-256 of the configuration."""
     seed: int
@@ -70,7 +70,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def plain(row: Row) -> dict[str, Any]:
-    """Values for JSON and CSV."""
+    """Returns the row as a dictionary for JSON and CSV output."""
     values: dict[str, Any] = json_text.plain(msgspec.structs.asdict(row))
     return values
 
@@ -85,7 +85,7 @@ def to_line(row: Row) -> str:
 
 
 def from_line(line: str | bytes) -> Row:
-    """The inverse of ``to_line``.
+    """Parses a line that ``to_line`` wrote.
 
     Raises:
         ConfigurationError: The line is not a row.
@@ -93,4 +93,4 @@ def from_line(line: str | bytes) -> Row:
     try:
         return msgspec.convert(json.loads(line), Row, strict=False)  # not strict: "inf" is a number
     except (ValueError, RecursionError) as exc:  # json's and msgspec's errors are ValueErrors
-        raise ConfigurationError(f"no row of a measurement: {exc}", field="measure.jsonl") from exc
+        raise ConfigurationError(f"not a row of a measurement: {exc}", field="measure.jsonl") from exc

@@ -60,7 +60,7 @@ def opened(directory: Path) -> Iterator[Kept]:
     """Opens the rows of a directory, which is made if there is none.
 
     Raises:
-        ConfigurationError: No directory to write to, another process that measures there, or a line that is no row.
+        ConfigurationError: The directory cannot be written, another process uses it, or a saved line is invalid.
     """
     try:
         directory.mkdir(parents=True, exist_ok=True)

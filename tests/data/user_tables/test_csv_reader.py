@@ -37,7 +37,7 @@ def test_an_encoding_that_is_said_is_taken(tmp_path):
     path = written(tmp_path, "имя,label\nа,б\n".encode("koi8-r"))
     assert read(path, encoding="koi8-r").names == ["имя", "label"]
     assert read(path).names != ["имя", "label"]
-    assert "data.encoding: 'utf-8' given; the file is in another one" in refused(
+    assert "data.encoding: 'utf-8' given; the file has another encoding" in refused(
         tmp_path, path.read_bytes(), encoding="utf-8"
     )
     assert "data.encoding: 'klingon' given; there is no such encoding" in refused(
@@ -93,7 +93,7 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
         (b"PK\x03\x04rest", "'table.csv' is damaged: its end is missing"),
         (b"\x1f\x8brest", "'table.csv' is damaged: its end is missing"),
         (b"%PDF-1.7", "'table.csv' is a PDF; ask for the table it was made from"),
-        (bytes(range(256)) * 4, "the file is no text"),
+        (bytes(range(256)) * 4, "the file is not text"),
     ],
 )
 def test_what_is_no_table_is_refused_in_one_sentence_that_says_what_to_do(tmp_path, content, sentence):

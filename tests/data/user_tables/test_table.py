@@ -202,7 +202,7 @@ def test_what_may_be_a_thousand_or_a_fraction_is_asked_for(tmp_path):
         ({"label": lambda i: "ill"}, "column 'label' says 'ill' in every row; two classes or more are needed"),
         ({"label": lambda i: ""}, "column 'label' is empty; choose the column that holds the label"),
         ({"label": lambda i: "" if i % 5 < 2 else "ab"[i % 2]}, "column 'label' is empty in 40% of the rows"),
-        ({"label": lambda i: i / 3}, "has 40 different values, so it is no class; make ranges of it first"),
+        ({"label": lambda i: i / 3}, "has 40 different values, too many for classes; make ranges of it"),
         (
             {"label": lambda i: ["AA", "aa", "Aa"][i % 3]},
             "column 'label' has the classes 'AA' and 'Aa'; if they are one, --read label:Aa=AA; if not, rename one",

@@ -94,7 +94,7 @@ def test_the_sheet_with_the_label_is_read(tmp_path):
     book = workbook(tmp_path / "three.xlsx", {"2025": data, "2026": data})
     assert "2 sheets hold tables: '2025', '2026'; choose one with --sheet NAME" in refused(book)
     check(book, sheet="2026")
-    assert "data.sheet: '2027' given; there are 2025, 2026" in refused(book, sheet="2027")
+    assert "data.sheet: '2027' given; the sheets are 2025, 2026" in refused(book, sheet="2027")
 
 
 def test_numbers_of_a_workbook_are_no_question(tmp_path):

@@ -241,16 +241,16 @@ def connected(port):
 async def enter(dashboard, session):
     """Yields the socket, task and written data of a viewer that never reads."""
     before, opened = set(dashboard._viewers), Future()
-    tell = dashboard._tell
+    tell = dashboard._stream
 
     async def telling(request):
         opened.set_result(request.transport)
         return await tell(request)
 
-    dashboard._tell = telling
+    dashboard._stream = telling
     slow = connected(session._base_url.port)
     transport = await asyncio.wrap_future(opened)
-    dashboard._tell = tell
+    dashboard._stream = tell
     (task,) = set(dashboard._viewers) - before
     return slow, task, transport
 

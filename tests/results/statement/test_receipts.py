@@ -49,8 +49,8 @@ def test_each_receipt_is_checked(kept, another, tmp_path):
     cases = {
         "": lambda own: own,
         "belongs to another round": lambda own: [(own[0][0], dict(elsewhere)[own[0][0]]), *own[1:]],
-        "12 peers have one, but 13": lambda own: own[1:],
-        "13 peers have one, but 13": lambda own: [*own, own[0]],
+        "12 peers have a receipt, but 13": lambda own: own[1:],
+        "13 peers have a receipt, but 13": lambda own: [*own, own[0]],
         "belongs to another peer": lambda own: exchanged(own, *mates),
         "signature does not verify": lambda own: [(own[0][0], altered(own[0][1])), *own[1:]],
         "not by the learner": lambda own: [(own[0][0], OTHER.sign("receipt", own[0][1][97:])), *own[1:]],

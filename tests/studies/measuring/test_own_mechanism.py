@@ -177,7 +177,7 @@ def test_rows_are_of_the_mechanism_and_changed_code_is_measured_again(capsys, mi
         ("no/such.py:mine", "no/such.py can't be imported: FileNotFoundError"),
         ("{}:Nothing", "{} has no Nothing"),
         ("{}:number", "number can't be made: TypeError"),
-        ("json:JSONDecoder", "JSONDecoder is no mechanism: it needs classes and sample(labels, rng)"),
+        ("json:JSONDecoder", "JSONDecoder is not a mechanism: it needs classes and sample(labels, rng)"),
         ("{}:Raises", "{}:Raises raised KeyError: 'no such label\\nreally' (mine.py, line "),
     ],
 )
@@ -192,7 +192,7 @@ def test_what_is_no_mechanism_is_refused_in_one_line(capsys, mine, reference, li
 
 
 def test_only_what_claims_to_be_resampling_is_measured_beside_it(mine):
-    with pytest.raises(ConfigurationError, match="the audit command takes it"):
+    with pytest.raises(ConfigurationError, match="use the audit command"):
         own_mechanism.load_flipping(mine("Response"))
     assert own_mechanism.load_flipping(mine("Right")).classes == 2
 

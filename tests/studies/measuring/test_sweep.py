@@ -101,7 +101,7 @@ def test_a_line_cut_off_by_a_crash_is_dropped_and_measured_again(tmp_path, measu
 def test_a_whole_line_that_is_no_row_is_refused_and_left(tmp_path):
     for line in ("{}", "x", json.dumps({"cluster_size": "many"})):
         (tmp_path / NAME).write_text(line + "\n")
-        with pytest.raises(ConfigurationError, match=r"^measure\.jsonl: no row of a measurement"):
+        with pytest.raises(ConfigurationError, match=r"^measure\.jsonl: not a row of a measurement"):
             swept(tmp_path)
         assert (tmp_path / NAME).read_text() == line + "\n"
 
