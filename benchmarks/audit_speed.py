@@ -14,7 +14,7 @@ import argparse
 import time
 
 from p2p_labeldp.auditing.audit import SHOWN_LABELS, audit, nobody_or_everybody
-from p2p_labeldp.studies.measuring.population_source import PopulationSource
+from p2p_labeldp.engines.population_source import PopulationSource
 
 FLIP = 0.1
 

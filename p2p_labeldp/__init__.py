@@ -25,11 +25,13 @@ Importing the package is cheap: the names below are imported when they are first
 from __future__ import annotations
 
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp import _old_names as _old_names  # lets old import paths work
 
+TYPE_CHECKING = False  # importing `typing` would take longer than importing this package
 if TYPE_CHECKING:
+    from typing import Any
+
     from p2p_labeldp.accounting.planning import RosterPlan, plan_roster, roster_epsilon
     from p2p_labeldp.config import Config, load
     from p2p_labeldp.errors import ConfigurationError, LabelDPError

@@ -8,12 +8,16 @@ from __future__ import annotations
 
 import importlib
 import sys
-from collections.abc import Sequence
-from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
-from importlib.util import find_spec
-from types import CodeType, ModuleType
-from typing import Any
+
+TYPE_CHECKING = False  # every import of the package runs this module, and these imports would take 30 ms
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from importlib.abc import Loader
+    from types import CodeType, ModuleType
+    from typing import Any
+else:
+    Loader = object
 
 PACKAGE = "p2p_labeldp"
 
@@ -68,7 +72,7 @@ MODULES = {
     "datasets.images": "data.datasets.images",
     "datasets.small": "data.datasets.bundled",
     "datasets.split": "data.datasets.split",
-    "engine_source": "studies.measuring.population_source",
+    "engine_source": "engines.population_source",
     "experiment.deployed": "experiment.deployed_learner",
     "experiment.keeping": "experiment.running",
     "experiment.learning": "experiment.training",
@@ -150,7 +154,7 @@ MODULES = {
     "network.transport": "protocol.address",
     "network.virtual": "engines.virtual",
     "network.zygote": "engines.processes.zygote",
-    "network_source": "studies.measuring.peer_source",
+    "network_source": "engines.peer_source",
     "own_mechanism": "studies.measuring.own_mechanism",
     "owndata": "data.user_tables",
     "owndata.classes": "data.user_tables.label_column",
@@ -194,10 +198,12 @@ MODULES = {
     "reports.dashboard.closing": "reports.dashboard.final_result",
     "reports.drawing": "reports.html.svg_charts",
     "reports.figures": "reports.html.figures",
-    "reports.kept_run": "reports.html.saved_run",
+    "reports.html.privacy_curves": "results.privacy_curves",
+    "reports.html.saved_run": "results.saved_run",
+    "reports.kept_run": "results.saved_run",
     "reports.markup": "reports.html.markup",
     "reports.page": "reports.html.page",
-    "reports.profiles": "reports.html.privacy_curves",
+    "reports.profiles": "results.privacy_curves",
     "reports.sections": "reports.html.sections",
     "reports.style": "reports.html.style",
     "reports.table": "reports.terminal.result_table",
@@ -213,6 +219,8 @@ MODULES = {
     "statement.reading": "results.statement.untrusted_files",
     "statement.signed": "results.statement.evidence_checks",
     "statement.verifying": "results.statement.verification",
+    "studies.measuring.peer_source": "engines.peer_source",
+    "studies.measuring.population_source": "engines.population_source",
     "suggestion": "experiment.suggested_clusters",
     "topology": "data.topology",
 }
@@ -232,6 +240,9 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "attack_dictionary": "updates.reconstruction_attack",
         "attack_direction": "updates.reconstruction_attack",
     },
+    "cli.account_reconstruction": {
+        "MAX_WORK": "updates.attack_summary",
+    },
     "cli.audit": {
         "MAX_CLUSTER_SIZE": "studies.arguments:MAX_AUDITED_SIZE",
         "MAX_TRIALS": "studies.arguments",
@@ -241,6 +252,13 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     },
     "cli.peer": {
         "address_of": "cli.options.peer_address",
+    },
+    "engines.fault_simulation.scenario": {
+        "AFTERWARDS": "engines.fault_simulation.scenario_run",
+        "AGAIN_SECONDS": "engines.fault_simulation.scenario_run",
+        "Play": "engines.fault_simulation.scenario_run",
+        "ScenarioRun": "engines.fault_simulation.scenario_run",
+        "play": "engines.fault_simulation.scenario_run",
     },
     "engines.interface": {
         "Collected": "protocol.round_outcome",
@@ -282,6 +300,15 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "reports.terminal.result_table": {
         "digits_up": "reports.rounding",
         "places_up": "reports.rounding",
+    },
+    "results.central_mechanisms": {
+        "CentralRelease": "experiment.central_release",
+        "Play": "experiment.central_release",
+        "play": "experiment.central_release",
+    },
+    "results.feature_sums": {
+        "model_labels": "experiment.central_release",
+        "weights": "experiment.central_release",
     },
     "results.result": {
         "CLAIM": "results.run_directory",
@@ -358,7 +385,7 @@ REPLACED = {
 """Modules whose old path now is a package, which gives their names too."""
 
 
-class _OldPaths(MetaPathFinder, Loader):
+class _OldPaths(Loader):
     """Finds a module under its old path, and gives the module under the new one."""
 
     def find_spec(
@@ -395,6 +422,8 @@ class _OldPaths(MetaPathFinder, Loader):
 
     def get_code(self, name: str) -> CodeType | None:
         """Returns what ``python -m`` runs."""
+        from importlib.util import find_spec
+
         short = name.removeprefix(f"{PACKAGE}.")
         spec = find_spec(f"{PACKAGE}.{STARTED[short]}" if short in STARTED else _new_path(name))
         return spec.loader.get_code(spec.name) if spec else None  # type: ignore[union-attr]  # a source file has it
@@ -441,7 +470,7 @@ class _WithOldNames(Loader):
                 names["__all__"] = [*names["__all__"], RENAMED[new]]
 
 
-class _OldPathsInMovedPackages(MetaPathFinder):
+class _OldPathsInMovedPackages:
     """Finds ``new_package.old_module``, which is what ``from old_package import old_module`` asks for."""
 
     def find_spec(

@@ -43,8 +43,8 @@ from p2p_labeldp.auditing.conformance import conformance
 from p2p_labeldp.auditing.distinguisher import best_event
 from p2p_labeldp.auditing.lower_bound import lower_bound, union_bound_alpha
 from p2p_labeldp.auditing.observations import OnesSample
+from p2p_labeldp.engines.population_source import PopulationSource
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.studies.measuring.population_source import PopulationSource
 
 SEED = 20
 CONFIDENCE = 0.99

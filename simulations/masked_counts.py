@@ -32,10 +32,11 @@ import figure1_data as images
 from frame import RESULTS, Study, read_table
 from p2p_labeldp.data import clustering, datasets
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
+from p2p_labeldp.experiment import central_release
 from p2p_labeldp.learning.corrected_loss import SoftLoss, minimise
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import to_integers
-from p2p_labeldp.results import central_mechanisms, feature_sums
+from p2p_labeldp.results import feature_sums
 
 EPSILONS = (0.1, 0.2, 0.5, 1.0, 2.0)
 CLUSTERS = {"mnist": (0, 100, 300), "fashion-mnist": (0, 100, 300), "breast-cancer": (0, 15), "digits-10": (0, 30)}
@@ -133,7 +134,7 @@ def results(names: Sequence[str], *, trials: int | None, work: Path) -> Iterator
 def private_accuracy(table: Table, epsilon: float, seed: int) -> float:
     """Returns the accuracy of a model that is trained on noisy counts."""
     mechanism = MaskedCounts.calibrated(num_classes=table.num_classes, epsilon=epsilon, one_group=False)
-    targets = central_mechanisms.play(mechanism, table.labels, table.clusters, seed=seed).targets
+    targets = central_release.play(mechanism, table.labels, table.clusters, seed=seed).targets
     assert targets is not None
     return table.accuracy(targets)
 
@@ -142,7 +143,7 @@ def accuracy_from_features(table: Table, epsilon: float, seed: int) -> float:
     """Returns the accuracy of a model that is trained on noisy sums of features."""
     peers = len(table.labels)
     mechanism = feature_sums.calibrated(Group(peers), num_classes=table.num_classes, epsilon=epsilon, delta=1 / peers)
-    weights = feature_sums.weights(mechanism, to_integers(table.features[:, :-1]), table.labels, seed=seed)
+    weights = central_release.weights(mechanism, to_integers(table.features[:, :-1]), table.labels, seed=seed)
     return float(((table.test_features @ weights.T).argmax(axis=1) == table.test_labels).mean())
 
 

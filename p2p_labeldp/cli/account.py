@@ -8,7 +8,16 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from p2p_labeldp.cli import account_central, account_federated, account_reconstruction
-from p2p_labeldp.cli.output.answers import answer, check_colluders, check_flip, check_size, delta_of, refusing, state
+from p2p_labeldp.cli.output.answers import (
+    Json,
+    answer,
+    check_colluders,
+    check_flip,
+    check_size,
+    delta_of,
+    refusing,
+    state,
+)
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -77,7 +86,6 @@ LARGE_CLUSTER_OF_CLASSES = 100
 MAX_REPORTS = 10**8
 MAX_SIZE_OF_CLASSES, MAX_REPORTS_OF_CLASSES = 20_000, 200_000
 
-Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
 Dimension = Annotated[int, typer.Option("--dimension", metavar="D", help="Number of parameters in the update.")]
 Level = Annotated[float, typer.Option("--epsilon", metavar="E", help="Local epsilon, 1e-6 to 1e5.")]
 Radius = Annotated[

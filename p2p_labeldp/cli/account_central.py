@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import refusing, state
+from p2p_labeldp.cli.output.answers import Json, refusing, state
 from p2p_labeldp.errors import ConfigurationError
 
 UNIFORM_RR_HELP = """UniformRR: K-ary randomized response for each label.
@@ -82,7 +82,6 @@ MAX_EPOCHS = 10_000
 LEAST_NOISE = 0.1
 """Smallest noise multiplier. Below it, the losses of one step fill the accountant's grid, and epsilon is above 100."""
 
-Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
 Classes = Annotated[int, typer.Option("--classes", metavar="K", help="Number of classes, 2 to 256.")]
 Redraw = Annotated[
     float | None,

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import refusing, state
+from p2p_labeldp.cli.output.answers import Json, refusing, state
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ def command(
         float | None, typer.Option(metavar="E", help="Largest total local epsilon of a peer. Default: no limit.")
     ] = None,
     alpha: Annotated[float, typer.Option(metavar="A", help="Distance of a guess that counts as a breach.")] = 1.0,
-    as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
+    as_json: Json = False,
 ) -> None:
     """Runs ``p2p-labeldp account federated``, which ``HELP`` describes."""
     with refusing(

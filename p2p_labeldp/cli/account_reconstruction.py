@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import math
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import answer, refusing
+from p2p_labeldp.cli.output.answers import Json, answer, refusing
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -36,8 +35,6 @@ Examples:
 """
 
 MECHANISMS = "privunit2|privunit-g|privunit-inf"
-MAX_WORK = 5 * 10**8
-"""Maximum number of random values, or of compared subsets, in one attack. That many take less than a minute."""
 
 
 def command(
@@ -64,7 +61,7 @@ def command(
     ] = None,
     trials: Annotated[int, typer.Option(metavar="N", help="Number of guesses in the attack.")] = 10_000,
     seed: Annotated[int, typer.Option(metavar="N", help="Seed of the attack's random choices, 0 to 2^64 - 1.")] = 0,
-    as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
+    as_json: Json = False,
 ) -> None:
     """Runs ``p2p-labeldp account reconstruction``, which ``HELP`` describes."""
     if (epsilon is None) == (success is None):
@@ -84,7 +81,9 @@ def command(
         bound = _bound(log_prior, epsilon, success, participations)
         record: dict[str, Any] = bound.summary()
         if attack is not None:
-            record["attack"] = _attacked(attack, prior, bound, trials, seed)
+            from p2p_labeldp.updates.attack_summary import simulate_attack
+
+            record["attack"] = simulate_attack(attack, prior, bound, trials, seed)
     if as_json:
         answer(record, as_json=True)
         return
@@ -108,55 +107,6 @@ def _bound(log_prior: float, epsilon: float | None, success: float | None, parti
         assert success is not None
         epsilon = largest_epsilon(log_prior=log_prior, success=success, participations=participations)
     return ReconstructionBound(log_prior=log_prior, epsilon=epsilon, participations=participations)
-
-
-def _attacked(name: str, prior: dict[str, Any], bound: ReconstructionBound, trials: int, seed: int) -> dict[str, Any]:
-    """Simulates the attack and returns its part of the record."""
-    from p2p_labeldp.auditing.conformance import SIGNIFICANCE, ConformanceVerdict
-    from p2p_labeldp.auditing.lower_bound import CONFIDENCE
-    from p2p_labeldp.randomness import Stream, check_seed, numpy_generator
-    from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
-    from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
-    from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
-    from p2p_labeldp.updates.reconstruction_attack import MAX_SETS, attack_dictionary, attack_direction
-
-    kinds: dict[str, Any] = {"privunit2": PrivUnit2, "privunit-g": PrivUnitG, "privunit-inf": PrivUnitInfinity}
-    if name not in kinds:
-        raise ConfigurationError(f"{name!r} given; one of {', '.join(kinds)} is possible", field="attack")
-    if not prior:
-        raise ConfigurationError(
-            f"{name} given with --log-prior; the attack needs --dimension, --alpha, or --size, --members, --wrong",
-            field="attack",
-        )
-    words: int = prior["dimension"] if "alpha" in prior else prior["size"]
-    sets = 1 if "alpha" in prior else min(MAX_SETS, math.comb(words, prior["members"]))
-    most = MAX_WORK // (max(words, sets) * max(1, bound.participations))
-    if trials > most:
-        possible = f"1 to {most} are possible" if most else "fewer dimensions or participations are possible"
-        raise ConfigurationError(f"{trials} given; {possible} here", field="trials")
-    mechanism = kinds[name].calibrated(dimension=words, epsilon=bound.epsilon)
-    settings: dict[str, Any] = {
-        "trials": trials,
-        "participations": bound.participations,
-        "rng": numpy_generator(check_seed(seed), Stream.ATTACK),
-    }
-    if "alpha" in prior:
-        found = attack_direction(mechanism, alpha=prior["alpha"], **settings)
-    else:
-        found = attack_dictionary(mechanism, members=prior["members"], wrong=prior["wrong"], **settings)
-    above = found.success_lower(1.0 - SIGNIFICANCE) > bound.success
-    return {
-        "mechanism": name,
-        "trials": found.trials,
-        "breaches": found.breaches,
-        "success": found.success,
-        "posterior": found.posterior,
-        "standard_error": found.standard_error,
-        "success_lower": found.success_lower(),
-        "confidence": CONFIDENCE,
-        "seed": seed,
-        "verdict": (ConformanceVerdict.FAIL if above else ConformanceVerdict.PASS).value,
-    }
 
 
 def _whole(options: dict[str, Any]) -> bool:

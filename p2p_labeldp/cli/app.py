@@ -14,43 +14,15 @@ from __future__ import annotations
 
 import reprlib
 import sys
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
+from importlib import import_module
 from typing import Annotated, Any
 
 import typer
 
 import p2p_labeldp
-from p2p_labeldp.cli import (
-    account,
-    admit,
-    audit,
-    compare,
-    configs,
-    data,
-    deploy,
-    doctor,
-    enrol,
-    examples,
-    federate,
-    invite,
-    join,
-    keygen,
-    learner,
-    look,
-    manifest,
-    measure,
-    peer,
-    plan,
-    predict,
-    relay,
-    report,
-    run,
-    shard,
-    simulate,
-    verify,
-    view,
-)
 from p2p_labeldp.cli.options.dashboard import Watchable
+from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
 
 NAME = "p2p-labeldp"
@@ -61,45 +33,17 @@ NUMBERS = {"float_parsing": "a number", "int_parsing": "a whole number"}
 # Base class of typer's usage errors: click's class, or the private copy of it that newer releases of typer contain.
 _UsageError: type[Exception] = typer.BadParameter.__mro__[1]
 
-app = typer.Typer(
-    name=NAME,
-    help=(
-        "Label differential privacy without a trusted server. Peers flip their own label and report the flipped label"
-        " of a random member of their cluster; a learner trains on the reports."
-        "\n\nExample:\n\n    p2p-labeldp run breast-cancer"
-    ),
-    add_completion=False,
-    rich_markup_mode=None,  # plain help: it imports nothing and reads the same everywhere
-    pretty_exceptions_enable=False,
+HELP = (
+    "Label differential privacy without a trusted server. Peers flip their own label and report the flipped label"
+    " of a random member of their cluster; a learner trains on the reports."
+    "\n\nExample:\n\n    p2p-labeldp run breast-cancer"
 )
-app.command("look", help=look.HELP)(look.command)
-app.command("run", cls=Watchable, help=run.HELP)(run.command)
-app.command("predict", help=predict.HELP)(predict.command)
-app.command("federate", help=federate.HELP)(federate.command)
-app.command("view", help=view.HELP)(view.command)
-app.command("report", help=report.HELP)(report.command)
-app.command("verify", help=verify.HELP)(verify.command)
-app.command("measure", help=measure.HELP)(measure.command)
-app.command("compare", help=compare.HELP)(compare.command)
-app.command("configs", help=configs.HELP)(configs.command)
-app.add_typer(data.app)
-app.add_typer(account.app)
-app.command("plan", help=plan.HELP)(plan.command)
-app.command("audit", help=audit.HELP)(audit.command)
-app.command("learner", cls=Watchable, help=learner.HELP)(learner.command)
-app.command("peer", help=peer.HELP)(peer.command)
-app.command("invite", help=invite.HELP)(invite.command)
-app.command("join", help=join.HELP)(join.command)
-app.command("admit", help=admit.HELP)(admit.command)
-app.command("relay", help=relay.HELP)(relay.command)
-app.add_typer(deploy.app, name="deploy")
-app.command("shard", help=shard.HELP)(shard.command)
-app.command("keygen", help=keygen.HELP)(keygen.command)
-app.command("enrol", help=enrol.HELP)(enrol.command)
-app.add_typer(manifest.app, name="manifest")
-app.command("simulate", help=simulate.HELP)(simulate.command)
-app.command("doctor", help=doctor.HELP)(doctor.command)
-app.command("examples", help=examples.HELP)(examples.command)
+COMMANDS = (
+    *("look", "run", "predict", "federate", "view", "report", "verify", "measure", "compare", "configs"),
+    *("plan", "audit", "learner", "peer", "invite", "join", "admit", "relay", "shard", "keygen", "enrol"),
+    *("simulate", "doctor", "examples", "data", "account", "deploy", "manifest"),
+)
+"""Modules of this package, in the order of ``--help``. Each has ``HELP``, and ``command`` or an ``app`` of several."""
 
 
 def _show_version(wanted: bool) -> None:
@@ -108,7 +52,6 @@ def _show_version(wanted: bool) -> None:
         raise typer.Exit
 
 
-@app.callback()
 def _options(
     version: Annotated[
         bool, typer.Option("--version", help="Show the version and exit.", is_eager=True, callback=_show_version)
@@ -117,14 +60,41 @@ def _options(
     """Options that come before a command."""
 
 
+def _application(usable: Container[str]) -> typer.Typer:
+    """Returns the program. Commands outside ``usable`` are only listed, because typer needs 0.1 s to set all up."""
+    program = typer.Typer(
+        name=NAME,
+        help=HELP,
+        callback=_options,
+        add_completion=False,
+        rich_markup_mode=None,  # plain help: it imports nothing and reads the same everywhere
+        pretty_exceptions_enable=False,
+    )
+    for name in COMMANDS:
+        module = import_module(f"p2p_labeldp.cli.{name}")
+        if name not in usable:
+            program.command(name, help=module.HELP)(lambda: None)
+        elif hasattr(module, "app"):
+            program.add_typer(module.app, name=name)
+        else:
+            program.command(name, help=module.HELP, cls=Watchable if name in ("run", "learner") else None)(
+                module.command
+            )
+    return program
+
+
+app = _application(COMMANDS)
+
+
 def main(arguments: Sequence[str] | None = None) -> int:
     """Runs one command and returns its exit status.
 
     Args:
         arguments: Command and options. Default: those of the process.
     """
+    words = sys.argv[1:] if arguments is None else list(arguments)
     try:
-        status = app(args=None if arguments is None else list(arguments), prog_name=NAME, standalone_mode=False)
+        status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)
     except ConfigurationError as exc:
         return _print_error(str(exc), BAD_INPUT)
     except _UsageError as exc:
@@ -160,7 +130,5 @@ def _message(error: Any) -> str:
 
 def _print_error(text: str, status: int) -> int:
     """Prints the error as one line, even if the user's input in it has line breaks or control characters."""
-    line = " ".join(text.split())
-    printable = "".join(character if character.isprintable() else "?" for character in line)
-    print(f"{NAME}: {printable}", file=sys.stderr)
+    print(f"{NAME}: {printable(' '.join(text.split()))}", file=sys.stderr)
     return status

@@ -9,7 +9,7 @@ from typing import Annotated
 
 import typer
 
-from p2p_labeldp.cli.output.answers import answer, refusing
+from p2p_labeldp.cli.output.answers import Json, answer, refusing
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """Measure a lower bound on epsilon.
@@ -60,7 +60,7 @@ def command(
     mechanism: Annotated[
         str | None, typer.Option(metavar="FILE.py:NAME", help="Audit this mechanism. MODULE:NAME works too.")
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
+    as_json: Json = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
     epsilon: Annotated[float | None, typer.Option(metavar="E", help="Target of masked_counts. Default: 1.")] = None,
     honest: Annotated[int | None, typer.Option(metavar="R", help="Honest members in a sum of masked_counts.")] = None,
@@ -76,8 +76,8 @@ def command(
     with refusing():
         check_audited_rounds(cluster_size, trials)
 
+    from p2p_labeldp.engines import peer_source, population_source
     from p2p_labeldp.studies.audits import audit
-    from p2p_labeldp.studies.measuring import peer_source, population_source
 
     def playing(number: int, of: int) -> None:
         print(f"round {number} of {of} begins", file=sys.stderr, flush=True)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import to_json
+from p2p_labeldp.cli.output.answers import Json, to_json
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -56,7 +56,6 @@ Example:
     p2p-labeldp data check mnist --json
 """
 
-Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
 Directory = Annotated[str | None, typer.Option("--data-dir", metavar="DIR", help="Directory of the files.")]
 Names = Annotated[list[str] | None, typer.Argument(metavar="[NAME]...", help="Data sets. Default: all.")]
 

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
+from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan
-    from p2p_labeldp.deployment.shard import ShardContent
 
 HELP = """Write Docker Compose or Kubernetes files for one round.
 
@@ -72,9 +72,6 @@ Examples: TypeAlias = Annotated[
     ),
 ]
 Image: TypeAlias = Annotated[str, typer.Option(metavar="IMAGE", help="Image that configs/deploy/build-image builds.")]
-Overrides: TypeAlias = Annotated[
-    list[str] | None, typer.Option("--set", metavar="SECTION.KEY=VALUE", help="Replace a value.")
-]
 
 
 @app.command("compose", help=COMPOSE_HELP)
@@ -178,31 +175,16 @@ def _plan(
     cores: float,
 ) -> Plan:
     from p2p_labeldp.deployment import plan as planning
+    from p2p_labeldp.deployment.shard import read_content
 
     settings = list(overrides or [])
     with renaming_field({"data.peers": "--peers"}):
         chosen = planning.configured(configuration, peers=peers, settings=settings)
-        held = None if examples is None else [_example(examples, i) for i in range(peers)]
+        files = None if examples is None else [str(Path(examples, f"{i}.json")) for i in range(peers)]
+        held = None if files is None else [read_content(file, field="--examples") for file in files]
         return planning.make(
             chosen, peers=peers, hosts=hosts, learner=learner, examples=held, settings=settings, cores=cores
         )
-
-
-def _example(directory: str, index: int) -> ShardContent:
-    import msgspec
-
-    from p2p_labeldp.deployment.shard import ShardContent
-
-    file = Path(directory) / f"{index}.json"
-    try:
-        return msgspec.json.decode(file.read_bytes(), type=ShardContent)
-    except OSError as exc:
-        raise ConfigurationError(f"{str(file)!r} can't be read: {exc.strerror}", field="--examples") from exc
-    except msgspec.DecodeError:
-        raise ConfigurationError(
-            f'{str(file)!r} is not an example; it must be {{"features": [numbers], "label": "class"}}',
-            field="--examples",
-        ) from None
 
 
 def _network(subnet: str | None) -> ipaddress.IPv4Network | None:

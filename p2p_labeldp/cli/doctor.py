@@ -67,7 +67,7 @@ def _study(file: str, state: str | None, *, as_json: bool) -> int:
     from pathlib import Path
 
     from p2p_labeldp.cli import study_doctor
-    from p2p_labeldp.cli.options.study import printable
+    from p2p_labeldp.cli.output.answers import printable
     from p2p_labeldp.sites import invitation, site_state
 
     invited = invitation.read(file)

@@ -9,6 +9,8 @@ from typing import Annotated
 import typer
 
 from p2p_labeldp.cli.options.peer_address import peer_id
+from p2p_labeldp.cli.options.study import keys_in
+from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """Sign the enrolment of a peer.
@@ -34,20 +36,11 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print what was signed as one JSON object.")] = False,
 ) -> None:
     """Runs ``p2p-labeldp enrol``, which ``HELP`` describes."""
-    from p2p_labeldp.cli.keygen import keys_of
-    from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.protocol import admission
-    from p2p_labeldp.randomness import Secret
 
     enrolled = peer_id(peer, field="PEER_ID")
-    keys = Keys(Secret(keys_of(key)[0]).identity())
-    try:
-        with Path(out).open("xb") as file:
-            file.write(admission.enrol(enrolled, keys))
-    except FileExistsError as exc:
-        raise ConfigurationError(f"{out!r} exists already; a new file is needed", field="--out") from exc
-    except OSError as exc:
-        raise ConfigurationError(f"{out!r} can't be written: {exc.strerror}", field="--out") from exc
+    keys = keys_in(key)
+    new_file.write(out, admission.enrol(enrolled, keys), mode=0o666, field="--out")
     found = {"peer": enrolled.hex(), "enrolment_key": keys.peer_id.hex(), "file": out}
     typer.echo(json.dumps(found) if as_json else f"peer {found['peer']} enrolled by key {found['enrolment_key']}")
 

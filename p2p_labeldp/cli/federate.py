@@ -5,16 +5,16 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from typing import IO, TYPE_CHECKING, Annotated
 
 import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.errors import renaming_field
-from p2p_labeldp.events import Averaged, Event
 
 if TYPE_CHECKING:
+    from p2p_labeldp.events import Averaged, Event
     from p2p_labeldp.updates.result import FederatedResult
 
 HELP = """Train a model in rounds of private updates.
@@ -60,24 +60,15 @@ def command(
         ),
     ] = "processes",
     seed: Annotated[int, typer.Option(metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")] = 0,
-    overrides: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--set", metavar="SECTION.KEY=VALUE", help="Replace a value of the configuration; may be repeated."
-        ),
-    ] = None,
-    data_dir: Annotated[
-        str | None, typer.Option("--data-dir", metavar="DIR", help="Files of image sets; see `p2p-labeldp data`.")
-    ] = None,
+    overrides: data_source.Overrides = None,
+    data_dir: data_source.DataDir = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
 ) -> None:
     """Runs ``p2p-labeldp federate``, which ``HELP`` describes."""
     from p2p_labeldp import config
 
-    chosen = config.load(
-        configuration or DEFAULT, overrides or []
-    )  # before slow imports, so that errors appear at once
+    chosen = config.load(configuration or DEFAULT, overrides or [])  # first, so that its errors appear at once
 
     from p2p_labeldp.updates import experiment, result
 
@@ -92,8 +83,11 @@ def command(
             f" {engine} engine",
             err=True,
         )
-    with nullcontext(_ignore) if quiet else watching(sys.stderr, rounds=planned.rounds) as on_event:
-        trained = experiment.play(prepared, on_fact=on_event)
+    if quiet:
+        trained = experiment.play(prepared)
+    else:
+        with watching(sys.stderr, rounds=planned.rounds) as on_event:
+            trained = experiment.play(prepared, on_fact=on_event)
     done = experiment.conclude(prepared, trained)
     if as_json:
         typer.echo(f"{STUDY} (seed {seed} determines every update)", err=True)
@@ -103,13 +97,11 @@ def command(
             typer.echo(line)
 
 
-def _ignore(_event: Event) -> None:
-    """Nobody watches."""
-
-
 @contextmanager
 def watching(file: IO[str], *, rounds: int) -> Iterator[Callable[[Event], None]]:
     """Yields a callback that prints the last finished round: on a terminal in place, elsewhere every few seconds."""
+    from p2p_labeldp.events import Averaged
+
     if file.isatty():
         from rich.console import Console
         from rich.text import Text

@@ -55,10 +55,8 @@ def keys_of(file: str) -> tuple[bytes, str]:
         secret = bytes.fromhex(Path(file).read_text(encoding="ascii").strip())
     except OSError as exc:
         raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="--key") from exc
-    except ValueError as exc:
-        raise ConfigurationError(
-            f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key"
-        ) from exc
+    except ValueError:
+        secret = b""
     if len(secret) != SECRET_BYTES:
         raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
     return secret, Keys(Secret(secret).identity()).peer_id.hex()

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.cli.options.policy import (
     Colluders,
     EnrolmentKey,
@@ -18,6 +19,8 @@ from p2p_labeldp.cli.options.policy import (
     MinimumSize,
     policy_of,
 )
+from p2p_labeldp.cli.options.study import keys_in
+from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -83,9 +86,7 @@ def create(
     configuration: Annotated[str, typer.Argument(metavar="NAME|PATH", help="Configuration of the round.")],
     key: Annotated[str, typer.Option(metavar="FILE", help="The learner's key file, made by keygen.")],
     out: Annotated[str, typer.Option(metavar="FILE", help="New file for the manifest.")],
-    overrides: Annotated[
-        list[str] | None, typer.Option("--set", metavar="SECTION.KEY=VALUE", help="Replace a value.")
-    ] = None,
+    overrides: Overrides = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the round's id as a JSON object.")] = False,
 ) -> None:
     """Runs ``p2p-labeldp manifest create``, which ``CREATE_HELP`` describes."""
@@ -96,13 +97,11 @@ def create(
     import time
 
     from p2p_labeldp import experiment
-    from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.protocol import manifest as manifests
-    from p2p_labeldp.randomness import Secret
 
-    keys = Keys(Secret(keys_of(key)[0]).identity())
+    keys = keys_in(key)
     secret_file = f"{out}{ROUND_KEY_SUFFIX}"
     for name in (out, secret_file):
         if Path(name).exists():
@@ -141,7 +140,7 @@ def show(
         text = ", ".join(f"{k} {v:g} s" for k, v in value.items()) if isinstance(value, dict) else value
         text = json.dumps(text) if isinstance(text, list) else text
         line = f"{name.replace('_', ' '):<{width}}  {'none' if text is None else text}"
-        typer.echo("".join(character if character.isprintable() else "?" for character in line))
+        typer.echo(printable(line))
 
 
 @app.command("check", help=CHECK_HELP)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.cli.output.answers import refusing
 from p2p_labeldp.errors import ConfigurationError
 
@@ -68,10 +69,7 @@ def command(
     configuration: Annotated[
         str, typer.Argument(metavar="[NAME|PATH]", help="Configuration to measure.", show_default=True)
     ] = "breast-cancer",
-    overrides: Annotated[
-        list[str] | None,
-        typer.Option("--set", metavar="KEY=VALUE", help="Override one key of the configuration; may be repeated."),
-    ] = None,
+    overrides: Overrides = None,
     out: Annotated[str, typer.Option("--out", metavar="DIR", help="Directory for rows, table and figure.")] = ...,  # type: ignore[assignment]  # typer: required
     sizes: Annotated[str, typer.Option("--sizes", metavar="S,S,...", help="Cluster sizes.")] = SIZES,
     trials: Annotated[
@@ -114,8 +112,8 @@ def command(
     chosen = config.load(configuration, overrides or [])  # before slow imports, so that errors appear at once
     wanted = _parsed(sizes)
 
+    from p2p_labeldp.engines.peer_source import PEERS
     from p2p_labeldp.studies.measuring import Question, check, saved_rows, sweep
-    from p2p_labeldp.studies.measuring.peer_source import PEERS
     from p2p_labeldp.studies.measuring.row import plain
 
     if peers is not None and engine == "population":

@@ -189,7 +189,7 @@ def command(
         lines.attach()
     elif not quiet:
         typer.echo(f"this peer is {keys.peer_id.hex()}@{listen}", err=True)
-    on_event = lines.hear if log_json else _say_nothing if quiet else _say
+    on_event = lines.hear if log_json else None if quiet else _say
     ends: list[Ended] = []
 
     def outcome(ended: Ended) -> None:
@@ -211,7 +211,7 @@ def command(
 def take_part(
     parties: Sequence[PeerSetup],
     *,
-    tell: Callable[[Event], None],
+    tell: Callable[[Event], None] | None,
     ended: Callable[[Ended], None],
     stopping: Stopping,
     operator: tuple[str, int] | None,
@@ -221,7 +221,7 @@ def take_part(
 
     Args:
         parties: Keys, example and settings of each peer.
-        tell: Called with every event.
+        tell: Called with every event, unless it is None.
         ended: Called once for each peer, with its outcome.
         stopping: Ends the peers early, after a signal.
         operator: Address for the operator's requests, if any.
@@ -235,7 +235,8 @@ def take_part(
     missing = {party.name for party in parties}
 
     def sink(event: Event) -> None:
-        tell(event)
+        if tell is not None:
+            tell(event)
         if isinstance(event, Ended) and event.peer in missing:
             missing.remove(event.peer)
             ended(event)
@@ -258,10 +259,6 @@ def tell_outcome(outcome: Ended, *, as_json: bool) -> None:
 def _say(event: Event) -> None:
     if line := _progress(event):
         print(line, file=sys.stderr, flush=True)
-
-
-def _say_nothing(_event: Event) -> None:
-    pass
 
 
 def _progress(event: Event) -> str:
@@ -312,22 +309,10 @@ def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Exampl
     Raises:
         ConfigurationError: The file cannot be read or has no such example. The message never contains the label.
     """
-    import msgspec
-
+    from p2p_labeldp.deployment.shard import read_content
     from p2p_labeldp.labels import Example
 
-    class Content(msgspec.Struct, forbid_unknown_fields=True):
-        features: list[float]
-        label: str
-
-    try:
-        content = msgspec.json.decode(Path(file).read_bytes(), type=Content)
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="EXAMPLE") from exc
-    except (ValueError, RecursionError) as exc:  # msgspec's errors are ValueErrors
-        raise ConfigurationError(
-            f'{file!r} is not an example; it must be {{"features": [numbers], "label": "class"}}', field="EXAMPLE"
-        ) from exc
+    content = read_content(file, field="EXAMPLE")
     if content.label not in label_space.classes:
         raise ConfigurationError(f"the label in {file!r} is none of {', '.join(label_space.classes)}", field="EXAMPLE")
     return Example(features=tuple(content.features), label=label_space.classes.index(content.label), label_id=label_id)

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import answer, check_colluders, check_flip, check_size, delta_of, refusing
+from p2p_labeldp.cli.output.answers import Json, answer, check_colluders, check_flip, check_size, delta_of, refusing
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """Find the smallest noise for a target epsilon.
@@ -46,7 +46,7 @@ def command(
         float | None, typer.Option(metavar="A", help="Share of members that may fail to answer.")
     ] = None,
     classes: Annotated[int, typer.Option(metavar="K", help="Number of classes.")] = 2,
-    as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
+    as_json: Json = False,
 ) -> None:
     """Runs ``p2p-labeldp plan``, which ``HELP`` describes."""
     if (cluster_size is None) == (flip is None):

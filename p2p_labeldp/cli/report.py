@@ -47,7 +47,8 @@ def command(
 ) -> None:
     """Runs ``p2p-labeldp report``, which ``HELP`` describes."""
     from p2p_labeldp.reports import result_warnings
-    from p2p_labeldp.reports.html import page, saved_run
+    from p2p_labeldp.reports.html import page
+    from p2p_labeldp.results import saved_run
 
     runs = [saved_run.read(directory) for directory in directories]
     measured = [

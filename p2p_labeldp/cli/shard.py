@@ -69,7 +69,7 @@ def command(
         with Stopping() as stopping:
             take_part(
                 parties,
-                tell=lines.hear if log_json else lambda _event: None,
+                tell=lines.hear if log_json else None,
                 ended=partial(tell_outcome, as_json=as_json),
                 stopping=stopping,
                 operator=place,
@@ -84,6 +84,8 @@ def command(
 def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> PeerSetup:
     import time
 
+    from msgspec.structs import asdict
+
     from p2p_labeldp.cli.options.peer_address import address_of
     from p2p_labeldp.cli.options.policy import policy_of
     from p2p_labeldp.crypto.keys import Keys
@@ -93,14 +95,7 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pe
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret
 
-    limits = shard.limits
-    policy = policy_of(
-        max_epsilon=limits.max_epsilon,
-        max_local_epsilon=limits.max_local_epsilon,
-        colluders=limits.colluders,
-        max_colluder_epsilon=limits.max_colluder_epsilon,
-        minimum_size=limits.minimum_size,
-    )
+    policy = policy_of(**asdict(shard.limits))
     label_space = LabelSpace(classes=tuple(shard.classes))
     if member.example.label not in label_space.classes:
         raise ConfigurationError(f"the label of a peer is none of {', '.join(label_space.classes)}", field="FILE")

@@ -103,8 +103,9 @@ def _indices(text: str) -> list[int]:
 
 
 def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
+    clusters = f"{verdict.clusters} cluster{'s' * (verdict.clusters != 1)}"
     lines = [
-        f"seed        {verdict.seed}: {verdict.peers} peers in {verdict.clusters} cluster{'s' * (verdict.clusters != 1)}",
+        f"seed        {verdict.seed}: {verdict.peers} peers in {clusters}",
         f"trace       {verdict.trace_hash}",
         f"messages    {verdict.messages:,}",
         *(f"fault {i:<5} {fault}" for i, fault in enumerate(verdict.faults)),

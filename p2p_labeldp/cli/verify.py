@@ -8,6 +8,8 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.cli.output.answers import printable
+
 HELP = """Check a run's signed guarantee, guarantee.json.
 
 The command computes every number again, checks the signature, and compares the guarantee with the files of the run:
@@ -48,7 +50,7 @@ def command(
 
     learner = None
     if learner_key is not None:
-        learner = peer_id(learner_key.partition("@")[0], field="--learner-key").hex()
+        learner = peer_id(learner_key, field="--learner-key").hex()
     own = None if receipt is None else store.read_receipt(Path(receipt))
     verdict = statement.verify(directory, learner=learner, receipt=own)
     if as_json:
@@ -59,6 +61,5 @@ def command(
         width = max(len(one.name) for one in verdict.checks)
         for one in verdict.checks:
             status = "FAILED" if one.status is statement.Status.FAILED else one.status.value
-            line = f"{one.name:<{width}}  {status:<11}  {one.text}"
-            typer.echo("".join(character if character.isprintable() else "?" for character in line))
+            typer.echo(printable(f"{one.name:<{width}}  {status:<11}  {one.text}"))
     return 0 if verdict.holds else 1

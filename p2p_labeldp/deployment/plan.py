@@ -16,7 +16,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.randomness import secure
+from p2p_labeldp.randomness import Secret, secure
 
 LEARNER_PORT, FIRST_PORT, OPERATOR_PORT = 7800, 10_000, 7900
 
@@ -215,7 +215,6 @@ def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Co
 
 
 def _id(key: str) -> bytes:
-    from p2p_labeldp.randomness import Secret
 
     return Keys(Secret(bytes.fromhex(key)).identity()).peer_id
 

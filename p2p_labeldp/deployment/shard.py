@@ -61,3 +61,15 @@ def read(file: str) -> Shard:
     if not shard.peers:
         raise ConfigurationError(f"{file!r} lists no peers; at least 1 is needed", field="FILE")
     return shard
+
+
+def read_content(file: str, *, field: str) -> ShardContent:
+    """Reads the JSON file of one example. Errors name the option ``field``, and never the label."""
+    try:
+        return msgspec.json.decode(Path(file).read_bytes(), type=ShardContent)
+    except OSError as exc:
+        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field=field) from exc
+    except (ValueError, RecursionError):  # msgspec's errors are ValueErrors
+        raise ConfigurationError(
+            f'{file!r} is not an example; it must be {{"features": [numbers], "label": "class"}}', field=field
+        ) from None

@@ -4,6 +4,8 @@ population.py       with NumPy arrays, without messages
 virtual.py          with the state machines on an in-memory network
 processes/          with a process for each peer
 fault_simulation/   on an in-memory network with injected faults, to check the protocol
+
+``population_source`` and ``peer_source`` run the many rounds that an audit needs.
 """
 
 from __future__ import annotations

@@ -21,14 +21,13 @@ from p2p_labeldp.engines import population, virtual
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
+from p2p_labeldp.experiment import central_release
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
-from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import feature_sums
 from p2p_labeldp.results import round_guarantees as promise
 from p2p_labeldp.results.result import Noisy, count_outcomes
 from p2p_labeldp.results.statement import Basis, Engine
@@ -208,10 +207,12 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
     """Releases all labels at once. No peer abstains, because none waits for another."""
     began, study = time.monotonic(), prepared.study
     if isinstance(mechanism, MaskedFeatureSums):
-        labels = feature_sums.model_labels(mechanism, study.features, study.labels, seed=study.seed)
-        played = central.CentralRelease(mechanism=mechanism, clusters=prepared.clusters, labels=labels, targets=None)
+        labels = central_release.model_labels(mechanism, study.features, study.labels, seed=study.seed)
+        played = central_release.CentralRelease(
+            mechanism=mechanism, clusters=prepared.clusters, labels=labels, targets=None
+        )
     else:
-        played = central.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
+        played = central_release.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
     return RoundResult(
         facts=_CentralFacts(played=played),
         outcomes={Outcome.REPORTED.value: len(study)},
@@ -234,7 +235,7 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
 class _CentralFacts:
     """Creates the events while they are read."""
 
-    played: central.CentralRelease
+    played: central_release.CentralRelease
 
     def __iter__(self) -> Iterator[Event]:
         return self.played.facts()

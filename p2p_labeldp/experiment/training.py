@@ -10,10 +10,10 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.experiment.central_release import play
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.learning import erm
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
-from p2p_labeldp.results.central_mechanisms import play
 from p2p_labeldp.results.result import Accuracy, Noisy
 from p2p_labeldp.results.verdict import Usefulness, Verdict, commonest_class, verdict_of
 

@@ -9,23 +9,14 @@ are two exceptions: the curator, and so many malicious members that masked count
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
-from typing import Any
+from collections.abc import Sequence
 
-import numpy as np
-import numpy.typing as npt
-
-from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.config import Config
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Counted, Ended, Event, Outcome
-from p2p_labeldp.learning.corrected_loss import soft_targets
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
-from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results import masked_rounds
@@ -35,37 +26,6 @@ RESAMPLING = "resampling"
 """Name of the default mechanism, Algorithm 2 of the paper."""
 MASKED_COUNTS = "masked_counts"
 RUN_BY_PEERS = RESAMPLING, MASKED_COUNTS
-
-
-@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class CentralRelease:
-    """One release of all labels.
-
-    Args:
-        mechanism: The mechanism.
-        clusters: Cluster of each peer, shape (n,).
-        labels: Noisy label of each peer, shape (n,).
-        targets: Soft targets to train on, shape (n, K); None for the ordinary loss.
-        counts: Noisy counts of ``masked_counts``, shape (C, K); None for other mechanisms.
-    """
-
-    mechanism: LabelMechanism | MaskedFeatureSums
-    clusters: npt.NDArray[np.int64]
-    labels: npt.NDArray[np.int64]
-    targets: npt.NDArray[np.float64] | None
-    counts: npt.NDArray[np.int64] | None = None
-
-    def counted(self) -> list[Counted]:
-        """Returns the noisy counts as events; none for other mechanisms."""
-        sizes, rows = np.bincount(self.clusters).tolist(), [] if self.counts is None else self.counts.tolist()
-        return [Counted(peer="learner", cluster=i, members=sizes[i], counts=tuple(row)) for i, row in enumerate(rows)]
-
-    def facts(self) -> Iterator[Event]:
-        """Yields a report and an outcome for each peer. There are no label requests."""
-        yield from self.counted()
-        for peer, (cluster, label) in enumerate(zip(self.clusters.tolist(), self.labels.tolist(), strict=True)):
-            yield Accepted(peer=peer, cluster=cluster, label=label)
-            yield Ended(peer=peer, outcome=Outcome.REPORTED)
 
 
 def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
@@ -102,40 +62,6 @@ def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
     except ConfigurationError as exc:
         key = "target_epsilon" if exc.field == "epsilon" else exc.field
         raise ConfigurationError(str(exc).removeprefix(f"{exc.field}: "), field=f"mechanism.{key}") from exc
-
-
-def play(
-    mechanism: LabelMechanism,
-    labels: npt.NDArray[np.integer[Any]],
-    clusters: npt.NDArray[np.int64],
-    *,
-    seed: int | None,
-) -> CentralRelease:
-    """Releases all labels, with random choices from the seed, or from the operating system if it is None.
-
-    Clusters must be numbered from 0, and none may be empty.
-    """
-    count = int(clusters.max()) + 1
-    rng = randomness.curator(seed)
-    if isinstance(mechanism, MaskedCounts):
-        released = mechanism.release(labels, clusters, count=count, rng=rng, words=randomness.ShareWords(seed))
-    else:
-        released = mechanism.release(labels, clusters, count=count, rng=rng)
-    targets = None
-    if released.counts is not None:
-        assert released.distributions is not None
-        targets = released.distributions[clusters]
-    elif released.correction > 0:
-        assert released.distributions is not None
-        targets = soft_targets(
-            released.labels,
-            num_classes=mechanism.num_classes,
-            distributions=released.distributions[clusters],
-            correction=released.correction,
-        )
-    return CentralRelease(
-        mechanism=mechanism, clusters=clusters, labels=released.labels, targets=targets, counts=released.counts
-    )
 
 
 def of_clusters(mechanism: LabelMechanism, sizes: Sequence[int]) -> list[ClusterResult]:

@@ -2,29 +2,19 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
-
-import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.accounting import gaussian_shares
 from p2p_labeldp.config import Mechanism
 from p2p_labeldp.errors import renaming_field
-from p2p_labeldp.learning import from_sums
-from p2p_labeldp.mechanisms.interface import Labels
 from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.mechanisms.masked_feature_sums import (
-    GRID,
     MAX_NUMBERS,
-    Integers,
     MaskedFeatureSums,
     squared_sensitivity,
-    to_integers,
 )
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 from p2p_labeldp.mechanisms.uniform_rr import check_level
-from p2p_labeldp.randomness import ShareWords
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 KIND = "masked_feature_sums"
@@ -82,21 +72,3 @@ def guarantees(mechanism: MaskedFeatureSums, sizes: Sequence[int]) -> tuple[list
         for i, size in enumerate(sizes)
     ]
     return clusters, [ViewResult(view=view, epsilon=e, delta=delta, method=why) for view, (e, why) in views.items()]
-
-
-def weights(
-    mechanism: MaskedFeatureSums, rows: Integers, labels: Labels, *, seed: int | None
-) -> npt.NDArray[np.float64]:
-    """Releases the sums of ``rows``, and returns the weights of the model that is fitted to them, shape (K, d + 1)."""
-    sums = mechanism.release(rows, labels, ShareWords(seed))
-    deviation = math.sqrt(len(rows) * mechanism.share_variance)
-    return from_sums.fit(rows / GRID, sums / GRID, deviation=deviation / GRID, rng=np.random.default_rng(seed))
-
-
-def model_labels(
-    mechanism: MaskedFeatureSums, features: npt.NDArray[np.float64], labels: Labels, *, seed: int | None
-) -> Integers:
-    """Returns the label that the model of the sums predicts for each peer, so that any other model can be trained."""
-    scale = features.std(axis=0)
-    rows = to_integers((features - features.mean(axis=0)) / np.where(scale > 1e-12, scale, 1.0))
-    return np.asarray((rows @ weights(mechanism, rows, labels, seed=seed).T).argmax(axis=1))

@@ -106,7 +106,9 @@ def plan_permutation(size: int, target_epsilon: float, num_classes: int = 2) -> 
         return loss.delta <= room
 
     flip = planning.least_flip(holds, num_classes)
-    while _shuffled(size, flip, delta, num_classes) > target_epsilon:  # one or two steps, because epsilon is rounded
+    while (
+        shuffled_epsilon(size, flip, delta, num_classes) > target_epsilon
+    ):  # one or two steps, because epsilon is rounded
         flip = planning.next_flip(flip, num_classes)
     return RosterPlan(size=size, delta=delta, holding_minimum=size, flip_probability=flip, num_classes=num_classes)
 
@@ -186,7 +188,7 @@ def _delta_with_one(plan: RosterPlan) -> float:
 def _of_cluster(roster: CollectedRoster, config: Config, num_classes: int, *, fits: bool) -> ClusterResult:
     f, target = roster.flip_probability, config.mechanism.target_epsilon
     if config.exchange.kind == PERMUTE:
-        epsilon = _shuffled(roster.size, f, roster.delta, num_classes)
+        epsilon = shuffled_epsilon(roster.size, f, roster.delta, num_classes)
     elif fits:
         assert target is not None
         epsilon = target
@@ -203,7 +205,8 @@ def _of_cluster(roster: CollectedRoster, config: Config, num_classes: int, *, fi
 
 
 @lru_cache(maxsize=1024)
-def _shuffled(size: int, flip_probability: float, delta: float, num_classes: int) -> float:
+def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_classes: int) -> float:
+    """Returns epsilon against the learner alone if a trusted shuffler permutes the cluster's flipped labels."""
     if num_classes > 2:
         classes = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip_probability)
         local = randomized_response.local_epsilon(flip_probability, num_classes)
@@ -268,12 +271,7 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, local: float) -> Guar
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)
         for epsilon in (factor * alone for factor in TRIED):
             if epsilon < local and planning.roster_fits(*roster, epsilon, delta, 1, num_classes=plan.num_classes):
-                return Guarantee(
-                    view="learner+1",
-                    epsilon=epsilon,
-                    delta=delta,
-                    method=NOT_SEARCHED,
-                )
+                return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
     return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value")
 
 

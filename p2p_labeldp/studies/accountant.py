@@ -9,21 +9,21 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from numbers import Real
 from typing import TYPE_CHECKING, Any, TypeAlias, overload
 
-import msgspec
 import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
 from p2p_labeldp.accounting import planning, targets
 from p2p_labeldp.accounting.ledger import composing, dp_events
-from p2p_labeldp.accounting.ledger.history import AnyRelease, History, Subset
+from p2p_labeldp.accounting.ledger.history import AnyRelease, History
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, NoisySteps, UpdateRounds, colluders_of
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
-from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
+from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.studies.arguments import own_errors
 from p2p_labeldp.studies.frames import frame_of
+from p2p_labeldp.studies.saved_account import SavedAccount
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -34,21 +34,6 @@ USUAL_DELTA = 1e-5
 """Delta at which epsilon is shown if no release has clusters, whose size would give the default 1/s^2."""
 LARGEST_SHOWN = 10.0
 """Largest epsilon on the axis of a plot."""
-
-
-class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
-    """An account as JSON. It has no label and no peer."""
-
-    version: str
-    """Version of the package that wrote it."""
-    releases: tuple[AnyRelease, ...]
-    """All releases, oldest first."""
-    together: tuple[Subset, ...]
-    """Sets of releases that contain the same label, as indices into ``releases``."""
-    seeded: bool
-    """Whether random values of a release came from a known seed."""
-    budget: tuple[float, float] | None = None
-    """Largest epsilon, and its delta."""
 
 
 class Accountant:
@@ -156,7 +141,8 @@ class Accountant:
             BudgetExhausted: The release would exceed the budget.
             PrivacyError: This is a copy in another process.
         """
-        self.record(_noisy_steps(noise_multiplier, sampling_probability, steps), peers=peers)
+        release = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=steps)
+        self.record(release, peers=peers)
 
     @own_errors
     def updates(
@@ -184,12 +170,9 @@ class Accountant:
             BudgetExhausted: The release would exceed the budget.
             PrivacyError: This is a copy in another process.
         """
-        release = UpdateRounds(
-            models=_noisy_steps(noise_multiplier, sampling_probability, rounds),
-            report_epsilon=report_epsilon,
-            reports=rounds if reports is None else reports,
-        )
-        self.record(release, peers=peers)
+        models = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=rounds)
+        reports = rounds if reports is None else reports
+        self.record(UpdateRounds(models=models, report_epsilon=report_epsilon, reports=reports), peers=peers)
 
     def compose(self, event: Any, count: int = 1) -> None:
         """Records a ``DpEvent`` of dp-accounting.
@@ -330,7 +313,7 @@ class Accountant:
             seeded=self._seeded,
             budget=self._budget,
         )
-        return msgspec.json.encode(saved, enc_hook=lambda numpy_number: numpy_number.item()).decode()
+        return saved.to_json()
 
     @classmethod
     def from_json(cls, text: str | bytes) -> Accountant:
@@ -341,13 +324,7 @@ class Accountant:
         Raises:
             ConfigurationError: The text is not an account.
         """
-        try:
-            saved = msgspec.json.decode(text, type=SavedAccount)
-        except (msgspec.MsgspecError, LabelDPError) as exc:
-            raise ConfigurationError(f"not an account: {exc}", field="text") from exc
-        counted = {place for subset in saved.together for place in subset}
-        if not saved.together or counted != set(range(len(saved.releases))):
-            raise ConfigurationError("not an account: a release is missing", field="text")
+        saved = SavedAccount.from_json(text)
         found = cls(budget=saved.budget)
         found._history, found._seeded = History(releases=saved.releases, unnamed=saved.together), saved.seeded
         return found
@@ -404,10 +381,6 @@ def _copied(text: str) -> Accountant:
     found = Accountant.from_json(text)
     found._process = None
     return found
-
-
-def _noisy_steps(noise_multiplier: float, sampling_probability: float, steps: int) -> NoisySteps:
-    return NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=steps)
 
 
 def _numbers(values: object, name: str) -> Floats:

@@ -16,6 +16,8 @@ from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.mechanism import Mechanism, Source, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count
+from p2p_labeldp.engines import peer_source, population_source
+from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
@@ -24,8 +26,7 @@ from p2p_labeldp.randomness import ShareWords
 from p2p_labeldp.reports.rounding import digits_up
 from p2p_labeldp.studies.arguments import check_audited_rounds, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
-from p2p_labeldp.studies.measuring import own_mechanism, peer_source, population_source
-from p2p_labeldp.studies.measuring.peer_source import PEERS, NetworkSource
+from p2p_labeldp.studies.measuring import own_mechanism
 
 if TYPE_CHECKING:
     import pandas as pd

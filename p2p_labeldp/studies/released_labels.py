@@ -25,7 +25,7 @@ from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.data import clustering
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import PUBLIC_SEED, suggested_clusters
+from p2p_labeldp.experiment import PUBLIC_SEED, central_release, suggested_clusters
 from p2p_labeldp.labels import MAX_CLASSES
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
@@ -174,7 +174,7 @@ def release_labels(
         result = population.play(labels, cluster, flips.tolist(), seed=seed, num_classes=len(values))
         released = result.reports.astype(np.int64)
     else:
-        released = central_mechanisms.play(chosen, labels, cluster, seed=seed).labels
+        released = central_release.play(chosen, labels, cluster, seed=seed).labels
     return ReleasedLabels(
         X=X,
         y=values[released],

@@ -10,7 +10,7 @@ import pytest
 
 import p2p_labeldp
 from p2p_labeldp.cli import audit, main
-from p2p_labeldp.studies.measuring import population_source
+from p2p_labeldp.engines import population_source
 
 
 def audited(capsys, *arguments):

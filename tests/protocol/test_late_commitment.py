@@ -10,7 +10,7 @@ import dataclasses
 import msgspec
 import pytest
 
-from p2p_labeldp.engines.fault_simulation import scenario
+from p2p_labeldp.engines.fault_simulation import scenario, scenario_run
 from p2p_labeldp.engines.fault_simulation.faults import Stop
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Ready, Reason
 from p2p_labeldp.protocol.messages import Ask, GetRoster, Refusal
@@ -140,7 +140,7 @@ def reported_askers(seed=SEED):
     drawn = scenario.draw(seed, "none")
     terms = msgspec.structs.replace(drawn.study.terms, tolerated_loss=0.4)
     drawn = dataclasses.replace(drawn, study=dataclasses.replace(drawn.study, terms=terms))
-    free = scenario.ScenarioRun(drawn)
+    free = scenario_run.ScenarioRun(drawn)
     free.verdict()
     asks = collections.defaultdict(list)
     for fact in free._events:
@@ -151,7 +151,7 @@ def reported_askers(seed=SEED):
     amid = (times[0] + times[1]) / 2
     end = min(fact.at for fact in free._events if isinstance(fact, Ready))
     stop = Stop(party=mate, start=amid, seconds=end + 0.5 - amid)
-    hostile = scenario.ScenarioRun(dataclasses.replace(drawn, faults=(stop,)))
+    hostile = scenario_run.ScenarioRun(dataclasses.replace(drawn, faults=(stop,)))
     hostile.verdict()
     ready = {fact.peer for fact in hostile._events if isinstance(fact, Ready)}
     mates = {fact.peer: fact.mate for fact in hostile._events if isinstance(fact, Asked)}

@@ -22,8 +22,8 @@ from p2p_labeldp.events import (
     Signed,
     Tallied,
 )
-from p2p_labeldp.reports.html.saved_run import SavedRun, add_up
 from p2p_labeldp.results.result import Accuracy, ClusterResult, Result, ViewResult
+from p2p_labeldp.results.saved_run import SavedRun, add_up
 
 CONFIG = {
     "data": {"name": "breast-cancer"},

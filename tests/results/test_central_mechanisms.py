@@ -12,7 +12,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting.planning import plan_roster
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended
-from p2p_labeldp.experiment import run
+from p2p_labeldp.experiment import central_release, run
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.results import central_mechanisms as central
 
@@ -111,7 +111,7 @@ def test_absent_classes_do_not_change_the_classes(tiny, kind):
     assert set(prepared.split.train_labels) == set(range(8))
     assert isinstance(prepared.mechanism, LabelMechanism)
     assert prepared.mechanism.num_classes == 10
-    played = central.play(prepared.mechanism, prepared.study.labels, prepared.clusters, seed=0)
+    played = central_release.play(prepared.mechanism, prepared.study.labels, prepared.clusters, seed=0)
     assert played.labels.max() < 10
     assert (played.targets is not None) == (kind == "uniform_rr")
     if played.targets is not None:
@@ -120,7 +120,7 @@ def test_absent_classes_do_not_change_the_classes(tiny, kind):
     whole = np.arange(tiny_images.TRAIN) % 10
     full = central.mechanism_of(images(kind), 10)
     assert full == prepared.mechanism  # depends only on the configuration and the number of classes
-    assert central.play(full, whole, prepared.clusters, seed=0).labels.shape == played.labels.shape
+    assert central_release.play(full, whole, prepared.clusters, seed=0).labels.shape == played.labels.shape
     done = run(images(kind, "mechanism.target_epsilon=8"), engine="population", seed=0, data_directory=str(tiny))
     assert done.result.accuracy.private > 0.5  # eight classes
 

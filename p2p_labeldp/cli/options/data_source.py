@@ -161,9 +161,7 @@ def asked(
         if given is not None:
             raise ConfigurationError("given without --csv; add --csv FILE", field=f"--{given.replace('_', '-')}")
         with renaming_field(options):
-            chosen = config.load(
-                configuration or DEFAULT, changes
-            )  # before slow imports, so that errors appear at once
+            chosen = config.load(configuration or DEFAULT, changes)
         seed = 0 if seed is None and chosen.data.csv is None else seed
         return Subject(title=configuration or DEFAULT, config=chosen, own=False, fixed=True, seed=seed, options=options)
     if configuration is not None:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
+from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -48,11 +49,6 @@ def listener(
         return host, port, None
     needed = "give it with --tls-key, or --listen behind a proxy with TLS" if service.secure else "leave it out"
     raise ConfigurationError(f"the invitation has {service.address}; {needed}", field="--tls-certificate")
-
-
-def printable(line: str) -> str:
-    """Returns a line without control characters, with which another party could control the terminal."""
-    return "".join(character if character.isprintable() else "?" for character in line)
 
 
 class Lines:

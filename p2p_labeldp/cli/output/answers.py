@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -15,46 +15,19 @@ from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, UnsupportedC
 if TYPE_CHECKING:
     from rich.console import RenderableType
 
+Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
+
+_SAME_NAME = (
+    *("alpha", "attack", "calibration", "colluders", "confidence", "delta", "dask", "dimension", "engine", "epsilon"),
+    *("exchange", "jobs", "levels", "log_prior", "max_radius", "members", "participations", "peers", "radius"),
+    *("reports", "rounds", "seed", "size", "sizes", "success", "tolerated_loss", "trials", "wrong"),
+)
 OPTIONS = {
     "cluster_size": "--cluster-size",
     "flip_probability": "--flip",
     "num_classes": "--classes",
     "target_epsilon": "--epsilon",
-    **{
-        name: f"--{name.replace('_', '-')}"
-        for name in (
-            *(
-                "alpha",
-                "attack",
-                "calibration",
-                "colluders",
-                "confidence",
-                "delta",
-                "dask",
-                "dimension",
-                "engine",
-                "epsilon",
-                "exchange",
-                "jobs",
-                "levels",
-            ),
-            *(
-                "log_prior",
-                "max_radius",
-                "members",
-                "participations",
-                "peers",
-                "radius",
-                "reports",
-                "rounds",
-                "seed",
-                "size",
-                "sizes",
-                "success",
-            ),
-            *("tolerated_loss", "trials", "wrong"),
-        )
-    },
+    **{name: f"--{name.replace('_', '-')}" for name in _SAME_NAME},
 }
 """Option that sets each parameter, for error messages."""
 
@@ -117,6 +90,11 @@ def check_colluders(colluders: int, size: int) -> int:
     if not 0 <= colluders < size:
         raise ConfigurationError(f"{colluders} given; 0 to {size - 1} are possible", field="colluders")
     return colluders
+
+
+def printable(line: str) -> str:
+    """Replaces control characters by "?", so that text from another party cannot control the terminal."""
+    return "".join(character if character.isprintable() else "?" for character in line)
 
 
 def to_json(record: Mapping[str, Any]) -> str:

@@ -12,6 +12,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 READ = "data.read"
 KINDS = ("number", "category")
+_FORMS = "COLUMN:TEXT=READING, COLUMN:number or COLUMN:category"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,22 +88,18 @@ def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
         if name is None:
             stem, colon, _ = entry.partition(":")
             if not colon:
-                raise ConfigurationError(
-                    f"{entry!r} given; COLUMN:TEXT=READING, COLUMN:number or COLUMN:category is needed", field=READ
-                )
+                raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
             name = check_column(stem, rows, READ)
             what = entry[len(stem) + 1 :]
         else:
             what = entry[len(name) + 1 :]
+        text, equals, reading = what.rpartition("=")
+        if what not in KINDS and not (equals and text):
+            raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
         choice = found.setdefault(name, ColumnChoice())
         if what in KINDS:
             choice.kind = what
             continue
-        text, equals, reading = what.rpartition("=")
-        if not equals or not text:
-            raise ConfigurationError(
-                f"{entry!r} given; COLUMN:TEXT=READING, COLUMN:number or COLUMN:category is needed", field=READ
-            )
         if text not in rows.column(name).texts:
             raise ConfigurationError(f"{entry!r} given; no row has {text!r} in column {name!r}", field=READ)
         choice.texts[text] = reading.strip()

@@ -23,6 +23,7 @@ from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER, number, sign
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.labels import LabelSpace
 
 MISSING = frozenset({
     *("", "na", "n/a", "nan", "null", "?", ".", "-", "--"),
@@ -210,6 +211,11 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
     classes: tuple[str, ...]
     columns: tuple[ColumnReading, ...]
     version: int = 1
+
+    @property
+    def label_space(self) -> LabelSpace:
+        """The classes as a label space."""
+        return LabelSpace(classes=self.classes)
 
     @property
     def features(self) -> tuple[str, ...]:

@@ -19,7 +19,7 @@ from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.column_readings import MISSING
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, short
 from p2p_labeldp.data.user_tables.spellings import abbreviated, folded, merged, mistyped
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.labels import MAX_CLASSES, LabelSpace
 
 MAX_MISSING = 0.3
@@ -140,43 +140,26 @@ class _Questions:
         """Returns the ``--read`` arguments that replace ``text`` by ``reading``."""
         return "--read", f"{self.name}:{text}={reading}"
 
+    def _question(self, text: str, answer: tuple[str, str], field: str = FIELD) -> Finding:
+        return Finding(text=text, column=self.name, answer=answer, open=True, reads_labels=True, field=field)
+
     def unknown(self, texts: list[str], classes: Sequence[str]) -> Finding:
         """Returns a question about labels that are not among the given classes."""
-        return Finding(
-            text=f"{texts[0][:40]!r} in column {self.name!r} is none of {', '.join(classes)}; correct it, or add it",
-            column=self.name,
-            answer=self.read(texts[0], ""),
-            open=True,
-            reads_labels=True,
-            field=CLASSES,
-        )
+        text = f"{texts[0][:40]!r} in column {self.name!r} is none of {', '.join(classes)}; correct it, or add it"
+        return self._question(text, self.read(texts[0], ""), CLASSES)
 
     def one_or_two(self, text: str, other: str) -> Finding:
         """Asks whether two classes that differ in case only are one."""
         answer = self.read(text, other)
-        return Finding(
-            text=f"column {self.name!r} has the classes {other!r} and {text!r}; if they are one, {quoted(answer)};"
-            " if not, rename one",
-            column=self.name,
-            answer=answer,
-            open=True,
-            reads_labels=True,
-            field=FIELD,
-        )
+        found = f"column {self.name!r} has the classes {other!r} and {text!r}"
+        return self._question(f"{found}; if they are one, {quoted(answer)}; if not, rename one", answer)
 
     def mistyped(self, text: str, meant: str, rows: int) -> Finding:
         """Returns a question about a label that looks like a typing error or abbreviation of the class ``meant``."""
         answer = self.read(text, meant)
         often = f"once, in {self.place(text)}" if rows == 1 else f"in {rows} rows, first in {self.place(text)}"
-        return Finding(
-            text=f"label {text!r} occurs {often}; did you mean {meant!r}? Then {quoted(answer)}, or"
-            f" {quoted(self.read(text, text))} if it is a class",
-            column=self.name,
-            answer=answer,
-            open=True,
-            reads_labels=True,
-            field=FIELD,
-        )
+        options = f"{quoted(answer)}, or {quoted(self.read(text, text))} if it is a class"
+        return self._question(f"label {text!r} occurs {often}; did you mean {meant!r}? Then {options}", answer)
 
     def rare(self, text: str, rows: int) -> Finding:
         """Returns a note that a class has few rows, with the options that merge or remove it."""
@@ -192,10 +175,8 @@ class _Questions:
 
 
 def _given(classes: tuple[str, ...]) -> LabelSpace:
-    try:
+    with renaming_field({"label space": CLASSES}):
         space = LabelSpace(classes=classes)
-    except ConfigurationError as exc:
-        raise ConfigurationError(str(exc).removeprefix("label space: "), field=CLASSES) from exc
     if len({_normalised(one) for one in classes}) < len(classes):
         raise ConfigurationError("two classes differ only in case or spaces; name each once", field=CLASSES)
     return space

@@ -54,7 +54,7 @@ from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 if TYPE_CHECKING:
-    from p2p_labeldp.engines.fault_simulation.scenario import ScenarioRun
+    from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
 
 OF_PEERS = (
     "equivocates",

@@ -1,48 +1,27 @@
-"""Draws a small round and its faults from a seed, simulates the round and checks the protocol's invariants."""
+"""Draws a small round and its faults from a seed."""
 
 from __future__ import annotations
 
 import random
-from dataclasses import dataclass, replace
-from functools import partial
+from dataclasses import dataclass
 
 import msgspec
 import numpy as np
 
 from p2p_labeldp import randomness
-from p2p_labeldp.auditing import invariants
-from p2p_labeldp.auditing.invariants import Given, RosterSeen, Rules, Witnessed
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.fault_simulation import misbehaviour, presets
-from p2p_labeldp.engines.fault_simulation.faults import LEARNER, STRANGER, AnyFault, Crash, Lie, Skew, SlowDisk, Stop
-from p2p_labeldp.engines.fault_simulation.faulty_network import FaultyNetwork
-from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
-from p2p_labeldp.engines.interface import LocalRound, of_study
-from p2p_labeldp.engines.virtual import cast, joins_at
-from p2p_labeldp.errors import LabelDPError, ProtocolError
-from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
-from p2p_labeldp.network.peer_setup import PeerSetup
-from p2p_labeldp.protocol import report, roster, stored_events, timetable
-from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Effect, Persist
-from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.machine import StateMachine
-from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines
-from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, GetManifest, ManifestReply, Receipt, Report
-from p2p_labeldp.protocol.report import answer_info
-from p2p_labeldp.protocol.roster import OpenedRoster
-from p2p_labeldp.protocol.round_outcome import collected
+from p2p_labeldp.engines.fault_simulation import presets
+from p2p_labeldp.engines.fault_simulation.faults import AnyFault
+from p2p_labeldp.engines.interface import LocalRound
+from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.protocol.summing.collector import collector_for
-from p2p_labeldp.randomness import MAX_SEED, Stream
+from p2p_labeldp.randomness import Stream
 
 DEADLINES = Deadlines(join=10.0, exchange=16.0, closing=21.0, report=26.0)
 EARLY_ENDS = Deadlines(join=1.5, exchange=7.5, closing=9.5, report=10.0)  # about when phases end, if all are early
-AFTERWARDS = 60.0  # seconds after the round, for parties that restart late
 MINIMUM_SIZE = 3
 PEERS = 5, 15
-AGAIN_SECONDS = 0.5  # after which a peer requests the manifest again
 WORLD, NETWORK, LIARS, COLLECTOR, COINS = range(10, 15)  # separate random streams for each purpose
 
 
@@ -78,7 +57,8 @@ class ScenarioResult(msgspec.Struct, frozen=True, kw_only=True):
     scenarios, the distances must be uniform."""
 
 
-def _generator(seed: int, ordinal: int) -> random.Random:
+def generator(seed: int, ordinal: int) -> random.Random:
+    """Returns the random generator of a scenario for one purpose, such as ``NETWORK``."""
     return random.Random(randomness.word(seed, Stream.FAULTS, ordinal, 0))  # noqa: S311  scenarios can be repeated
 
 
@@ -88,7 +68,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     Raises:
         ConfigurationError: The preset or the seed does not exist.
     """
-    rng = _generator(randomness.check_seed(seed), WORLD)
+    rng = generator(randomness.check_seed(seed), WORLD)
     peers, clusters = rng.randint(*PEERS), rng.choice((1, 2))
     sizes = [peers] if clusters == 1 or peers < 2 * MINIMUM_SIZE else [peers // 2, peers - peers // 2]
     centroids = np.array([[20.0 * i, 0.0] for i in range(len(sizes))])
@@ -117,291 +97,3 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     )
     expected = EARLY_ENDS if early_endings else DEADLINES
     return Scenario(seed=seed, study=study, faults=presets.draw(preset, rng, peers=peers, deadlines=expected))
-
-
-class ScenarioRun:
-    """Simulates a scenario. As the network's ``FaultWatcher``, it records the data that the invariants are checked
-    on."""
-
-    def __init__(self, scenario: Scenario) -> None:
-        self.study = study = scenario.study
-        self.cast = cast(study)
-        self.overheard: list[tuple[bytes, AnyMessage]] = []
-        self._scenario = scenario
-        self._ids = {i: ring.peer_id for i, ring in enumerate(self.cast.rings)}
-        self._ids |= {LEARNER: self.cast.learner.peer_id, STRANGER: self.cast.stranger.peer_id}
-        self._parties = {peer_id: party for party, peer_id in self._ids.items()}
-        self._malicious = {fault.party for fault in scenario.faults if isinstance(fault, Lie)}
-        self._crashes: list[tuple[Crash, list[int]]] = [
-            (fault, [0]) for fault in scenario.faults if isinstance(fault, Crash)
-        ]
-        self._last_crash: dict[int, Crash] = {}
-        self._disks = {party: MemoryStore() for party in (LEARNER, *range(len(study)))}
-        self._starts = dict.fromkeys(self._disks, 0)
-        self._moves = dict.fromkeys(self._disks, 0)
-        self._machines: dict[int, StateMachine] = {}
-        self._events: list[Event] = []
-        self._asks: list[tuple[Name, Name, bytes]] = []
-        self._answers: list[Given] = []
-        self._reports: list[tuple[Name, bytes]] = []
-        self._receipts: list[tuple[Name, bytes]] = []
-        self._commitments: dict[Name, OpenedRoster] = {}
-        self._known: dict[Name, frozenset[Name]] = {}
-        self._timed: dict[Name, tuple[float, float]] = {}
-        self.network = FaultyNetwork(
-            rng=_generator(scenario.seed, NETWORK), faults=scenario.faults, places=self._ids, watcher=self
-        )
-
-    @property
-    def collector(self) -> Collector:
-        """The learner's state machine, since its last start."""
-        machine = self._machines[LEARNER]
-        assert isinstance(machine, Collector)
-        return machine
-
-    def verdict(self) -> ScenarioResult:
-        """Runs the round and returns the result."""
-        raised = []
-        rng = _generator(self._scenario.seed, LIARS)
-        try:
-            self._start(LEARNER)
-            for fault in self._scenario.faults:
-                if isinstance(fault, Lie):
-                    misbehaviour.arrange(self, fault, random.Random(rng.getrandbits(64)))  # noqa: S311  replayable
-                elif isinstance(fault, Stop):
-                    self.network.at(fault.start, partial(self.network.stop, self._ids[fault.party], fault.seconds))
-            for i in range(len(self.study)):
-                self.network.at(joins_at(self.study.seed, i), partial(self._start, i))
-            self.network.run(DEADLINES.report + GRACE_SECONDS + AFTERWARDS)
-        except (
-            LabelDPError,
-            ArithmeticError,
-            AssertionError,
-            AttributeError,
-            LookupError,
-            TypeError,
-            ValueError,
-        ) as exc:
-            raised = [f"raised {type(exc).__name__}: {exc}"]
-        reports, broken, shifts = self._judged()
-        ends = {event.peer: event for event in self._events if isinstance(event, Ended)}
-        outcomes: dict[str, int] = {}
-        for event in ends.values():
-            text = str(event.outcome) if event.reason is None else f"{event.outcome} ({event.reason})"
-            outcomes[text] = outcomes.get(text, 0) + 1
-        return ScenarioResult(
-            seed=self._scenario.seed,
-            peers=len(self.study),
-            clusters=self.cast.opened.clustering.count,
-            faults=self._scenario.faults,
-            trace_hash=self.network.trace_hash,
-            messages=self.network.messages,
-            outcomes=dict(sorted(outcomes.items())),
-            reports=reports,
-            broken=raised or broken,
-            shifts=shifts,
-        )
-
-    # -- starts and restarts ---------------------------------------------------------------------------------------
-
-    def _start(self, party: int) -> None:
-        starts = self._starts[party] + 1
-        machine: StateMachine
-        late = 0.0
-        if party == LEARNER:
-            machine, address = self._restored(), self.cast.learner
-        else:
-            setup = self._party(party, starts)
-            if left := setup.left_behind(self.network.now):
-                for event in left:
-                    self._disks[party](event)
-                    self.happened(self._ids[party], event)
-                crashed = Ended(peer=party, at=self.network.now, outcome=Outcome.FAILED, reason=Reason.CRASHED)
-                self.happened(self._ids[party], crashed)
-                self.network.unable_until[self._ids[party]] = self.network.now
-                return
-            asking = GetManifest(setup.host, setup.port)
-            reply = self.network.reached(self._ids[LEARNER], asking, self._ids[party])
-            if reply is None:
-                self.network.at(self.network.now + AGAIN_SECONDS, partial(self._start, party))
-                return
-            assert isinstance(reply, ManifestReply)
-            if self.network.now < DEADLINES.join <= reply.elapsed:
-                late = reply.elapsed - self.network.now  # the rosters are signed, without this peer
-            machine, address = setup.peer(self.cast.opened), Address(self._ids[party], setup.host, setup.port)
-        self._starts[party] = starts
-        self._machines[party] = machine
-        faults = self._scenario.faults
-        self.network.begin(
-            machine,
-            address,
-            store=self._disks[party],
-            skew=late + sum(one.seconds for one in faults if isinstance(one, Skew) and one.party == party),
-            disk_seconds=sum(one.seconds for one in faults if isinstance(one, SlowDisk) and one.party == party),
-        )
-
-    def _party(self, party: int, starts: int) -> PeerSetup:
-        """Returns the setup of a peer. Each start has new randomness, so only stored events can repeat a choice."""
-        setup = of_study(self.cast.specs[party], self.cast.rings[party])
-        setup = replace(setup, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
-        if starts > 1:
-            other = randomness.study_word(self.study.seed, Stream.FAULTS, COINS, min(starts - 1, 3)) % MAX_SEED
-            setup = replace(setup, coins=randomness.replay(other, party))
-        if self._moves[party]:
-            setup = replace(setup, host=f"elsewhere-{party}-{self._moves[party]}", sequence=3)
-        return setup
-
-    def _restored(self) -> Collector:
-        return collector_for(self.cast.opened).restore(
-            self._disks[LEARNER].facts(),
-            envelope=self.cast.envelope,
-            opened=self.cast.opened,
-            keys=self.cast.learner_keys,
-            round_keys=self.cast.round_keys,
-            rng=_generator(self._scenario.seed, COLLECTOR),
-        )
-
-    # -- called by the network -------------------------------------------------------------------------------------
-
-    def dies(self, party: bytes, effect: Effect) -> str | None:
-        """Returns ``before`` or ``after`` if the scenario lets the party crash at this effect, otherwise None."""
-        number = self._parties[party]
-        about = type(effect.fact).__name__ if isinstance(effect, Persist) else ""
-        for crash, count in self._crashes:
-            if crash.party == number and crash.about in ("", about):
-                count[0] += 1
-                if count[0] == crash.effect + 1:
-                    self._last_crash[number] = crash
-                    return "before" if crash.before else "after"
-        return None
-
-    def died(self, party: bytes) -> None:
-        """Schedules the restart, if there is one."""
-        number = self._parties[party]
-        crash = self._last_crash[number]
-        self._moves[number] += crash.moved
-        if crash.away is not None:
-            self.network.at(self.network.now + crash.away, partial(self._start, number))
-
-    def happened(self, party: bytes, fact: Event) -> None:
-        """Records an event."""
-        name = self._name(party)
-        self._events.append(fact)
-        if isinstance(fact, stored_events.CommittedTo):
-            self._commitments[name] = roster.reopen(fact.roster, keys=self.cast.learner_keys)
-        elif isinstance(fact, stored_events.GatheredThese):
-            self._known[name] = frozenset(map(self._name, fact.signers))
-        elif isinstance(fact, stored_events.TimedBy):
-            ends = timetable.open_timetable(fact.timetable, keys=self.cast.learner_keys, opened=self.cast.opened)
-            self._timed[name] = ((ends.join + ends.exchange) / 2, ends.exchange)
-
-    def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
-        """Records label requests and reports."""
-        self.overheard.append((to, message))
-        if isinstance(message, Ask):
-            request = message.ask_id + message.round_id + message.roster
-            self._asks.append((self._name(party), self._name(to), request))
-        elif isinstance(message, Report):
-            self._reports.append((self._name(party), report.digest(message)))
-
-    def replied(self, party: bytes, to: bytes, message: AnyMessage, reply: AnyMessage, now: float) -> None:
-        """Records answers and receipts."""
-        if isinstance(reply, Answer) and isinstance(message, Ask):
-            accepted = self._commitments.get(self._name(party))
-            here = None if accepted is None else (self.cast.opened.round_id, accepted.digest)
-            self._answers.append(
-                Given(
-                    peer=self._name(party),
-                    asker=self._name(to),
-                    ask=message.ask_id,
-                    box=reply.box,
-                    label=self._label(message, reply, to),
-                    in_place=(message.round_id, message.roster) == here,
-                    at=now,
-                )
-            )
-        elif isinstance(reply, Receipt) and self._parties[party] == LEARNER:
-            self._receipts.append((self._name(to), report.receipted(reply.receipt, keys=self.cast.learner_keys)))
-
-    def _label(self, ask: Ask, answer: Answer, asker: bytes) -> int | None:
-        try:
-            info = answer_info(self.cast.opened.round_id, ask.roster, asker)
-            return self.cast.round_keys.open(answer.box, info=info)[0]
-        except (ProtocolError, IndexError):
-            return None
-
-    def _name(self, party: bytes) -> Name:
-        number = self._parties.get(party)
-        if number is None:
-            return party.hex()
-        return {LEARNER: "learner", STRANGER: "stranger"}.get(number, number)
-
-    # -- after the round -------------------------------------------------------------------------------------------
-
-    def _judged(self) -> tuple[int, list[str], list[tuple[int, int]]]:
-        """Returns the number of reports, the violated invariants, and the distances to selected members."""
-        seen = self._witnessed()
-        return len(seen.reports), invariants.broken(seen), list(invariants.mate_shifts(seen))
-
-    def _final_learner(self) -> Collector:
-        learner = self.collector
-        if not self.network.alive(self._ids[LEARNER]):
-            learner = self._restored()  # a crashed learner has what its store contains
-            learner.start(DEADLINES.report + GRACE_SECONDS)
-        return learner
-
-    def _witnessed(self) -> Witnessed:
-        learner, parameters = self._final_learner(), self.study.terms
-        assert parameters.flip_probability is not None
-        running = {party for party in self._disks if self.network.alive(self._ids[party])}
-        names = {party: self._name(self._ids[party]) for party in self._disks}
-        return Witnessed(
-            rules=Rules(
-                join=DEADLINES.join,
-                exchange=DEADLINES.exchange,
-                closing=learner.accepts_from,
-                end=DEADLINES.report + GRACE_SECONDS,
-                flip_probability=parameters.flip_probability,
-                tolerated_loss=parameters.tolerated_loss,
-                minimum_size=parameters.minimum_size,
-            ),
-            facts=self._events,
-            reports={one.peer: one.label for one in collected(learner).reports},
-            rosters={
-                cluster: self._seen(roster.reopen(one.envelope, keys=self.cast.learner_keys))
-                for cluster, one in learner.rosters.items()
-            },
-            liars=frozenset(self._name(self._ids[party]) for party in self._malicious if party != LEARNER),
-            honest_learner=LEARNER not in self._malicious,
-            running=frozenset(names[party] for party in running),
-            unfinished=frozenset(names[party] for party in running if not self._machines[party].over),
-            unable_until={
-                self._name(party): until + max(0.0, self._skew(party))
-                for party, until in self.network.unable_until.items()
-            },
-            held_up={self._name(party): times for party, times in self.network.held_up.items()},
-            known=self._known,
-            commitments={name: self._seen(accepted) for name, accepted in self._commitments.items()},
-            asks=self._asks,
-            answers=self._answers,
-            sent_reports=self._reports,
-            receipts=self._receipts,
-            timed=self._timed,
-        )
-
-    def _skew(self, party: bytes) -> float:
-        number = self._parties[party]
-        return sum(one.seconds for one in self._scenario.faults if isinstance(one, Skew) and one.party == number)
-
-    def _seen(self, accepted: OpenedRoster) -> RosterSeen:
-        return RosterSeen(
-            members=tuple(map(self._name, accepted.members)),
-            flip_probability=accepted.roster.flip_probability,
-            delta=accepted.roster.delta,
-            holding_minimum=accepted.roster.holding_minimum,
-        )
-
-
-def play(scenario: Scenario) -> ScenarioResult:
-    """Simulates a scenario. The same scenario gives the same result in any process."""
-    return ScenarioRun(scenario).verdict()

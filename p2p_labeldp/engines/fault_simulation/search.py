@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 
@@ -11,6 +12,7 @@ from p2p_labeldp.auditing import invariants
 from p2p_labeldp.engines.fault_simulation import scenario, sum_scenario
 from p2p_labeldp.engines.fault_simulation.faults import AnyFault
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioResult
+from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
 from p2p_labeldp.errors import ConfigurationError
 
 
@@ -60,7 +62,8 @@ def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool) -> Scen
 
 def play(drawn: Scenario) -> ScenarioResult:
     """Simulates a scenario, and checks the invariants of its mechanism."""
-    return scenario.play(drawn) if drawn.study.terms.masking is None else sum_scenario.SumScenarioRun(drawn).verdict()
+    run = ScenarioRun if drawn.study.terms.masking is None else sum_scenario.SumScenarioRun
+    return run(drawn).verdict()
 
 
 def only(drawn: Scenario, places: Iterable[int]) -> Scenario:
@@ -111,8 +114,8 @@ def search(
         mechanism: As in ``draw``.
         early_endings: Whether phases can end before their deadlines.
     """
-    outcomes: dict[str, int] = {}
-    shifts: dict[int, dict[int, int]] = {}
+    outcomes = Counter[str]()
+    shifts: dict[int, dict[int, int]] = defaultdict(Counter)
     failures: list[Failure] = []
     messages = reports = finished = 0
     for seed in range(first_seed, first_seed + count):
@@ -122,11 +125,9 @@ def search(
         finished += 1
         messages += verdict.messages
         reports += verdict.reports
-        for outcome, times in verdict.outcomes.items():
-            outcomes[outcome] = outcomes.get(outcome, 0) + times
+        outcomes.update(verdict.outcomes)
         for size, shift in verdict.shifts:
-            counts = shifts.setdefault(size, {})
-            counts[shift] = counts.get(shift, 0) + 1
+            shifts[size][shift] += 1
         if verdict.broken:
             failures.append(failure(drawn, verdict))
             if len(failures) >= enough:

@@ -6,12 +6,13 @@ import math
 from collections.abc import Iterable, Sequence
 
 from p2p_labeldp.auditing.lower_bound import clopper_pearson_high, clopper_pearson_low
-from p2p_labeldp.reports.html import markup, privacy_curves, svg_charts
-from p2p_labeldp.reports.html.privacy_curves import Profile
-from p2p_labeldp.reports.html.saved_run import RESAMPLING, Phase, SavedRun
+from p2p_labeldp.reports.html import markup, svg_charts
 from p2p_labeldp.reports.html.svg_charts import Row, Series
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.results import privacy_curves
+from p2p_labeldp.results.privacy_curves import Profile
+from p2p_labeldp.results.saved_run import RESAMPLING, Phase, SavedRun
 
 CONFIDENCE = 0.95
 MOST_COLUMNS = 400

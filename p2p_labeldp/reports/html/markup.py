@@ -50,3 +50,15 @@ def table(heads: Sequence[str], rows: Iterable[Sequence[str]], *, caption: str) 
     )
     head = f"<thead><tr>{top}</tr></thead>" if top else ""
     return f'<div class="table"><table><caption>{escape(caption)}</caption>{head}<tbody>{body}</tbody></table></div>'
+
+
+def document(title: str, parts: Iterable[str], *, style: str) -> str:
+    """Returns a complete HTML page. Its content security policy forbids scripts and loading other files."""
+    policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
+    head = (
+        '<meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">'
+        f'<meta http-equiv="Content-Security-Policy" content="{policy}"><meta name="color-scheme" content="light dark">'
+        f'<title>{escape(title)}</title><link rel="icon" href="data:,"><style>{style}</style>'
+    )
+    body = "\n".join(part for part in parts if part)
+    return f'<!DOCTYPE html>\n<html lang="en"><head>{head}</head>\n<body><main>\n{body}\n</main></body></html>\n'

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from html import escape
 
-from p2p_labeldp.reports.html import run_comparison, sections
-from p2p_labeldp.reports.html.saved_run import SavedRun
+from p2p_labeldp.reports.html import markup, run_comparison, sections
 from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.plots import Band
+from p2p_labeldp.results.saved_run import SavedRun
 
 
 def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
@@ -29,17 +29,7 @@ def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
     for number, (run, bands) in enumerate(zip(runs, measured, strict=True), start=1):
         parts.append(sections.section(run, f"r{number}", bands, headed=len(runs) > 1))
     parts.append(_ending())
-    policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
-    head = (
-        '<meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">'
-        f'<meta http-equiv="Content-Security-Policy" content="{policy}"><meta name="color-scheme" content="light dark">'
-        f'<title>{escape(title)}</title><link rel="icon" href="data:,"><style>{STYLE}</style>'
-    )
-    return (
-        f'<!DOCTYPE html>\n<html lang="en"><head>{head}</head>\n<body><main>\n'
-        + "\n".join(parts)
-        + "\n</main></body></html>\n"
-    )
+    return markup.document(title, parts, style=STYLE)
 
 
 def _introduction() -> str:

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 
 from p2p_labeldp.reports import result_warnings
 from p2p_labeldp.reports.html import figures, markup, sections
-from p2p_labeldp.reports.html.saved_run import SavedRun
 from p2p_labeldp.results.result import Accuracy
+from p2p_labeldp.results.saved_run import SavedRun
 
 TRUSTED = {"cluster_rr": "a curator", "permute": "none; a shuffler has the changed labels", "none": "everyone"}
 """The trusted party of mechanisms that need one."""

@@ -8,12 +8,13 @@ from html import escape
 from pathlib import PurePath
 
 from p2p_labeldp.reports import explanations, result_warnings
-from p2p_labeldp.reports.html import figures, markup, privacy_curves
-from p2p_labeldp.reports.html.saved_run import RESAMPLING, SavedRun
+from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.reports.rounding import digits_up
+from p2p_labeldp.results import privacy_curves
 from p2p_labeldp.results.ordered_views import ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
+from p2p_labeldp.results.saved_run import RESAMPLING, SavedRun
 
 NBSP = "\N{NO-BREAK SPACE}"
 MOST_ROWS = 60

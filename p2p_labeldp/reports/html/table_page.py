@@ -49,14 +49,7 @@ def render(file: str, found: Look, next_step: str, next_command: str) -> str:
     parts.append(f"<h2>Next</h2><p>{escape(next_step)}</p>")
     if next_command:
         parts.append(f'<pre class="command"><code>{escape(next_command)}</code></pre>')
-    policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
-    head = (
-        '<meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">'
-        f'<meta http-equiv="Content-Security-Policy" content="{policy}"><meta name="color-scheme" content="light dark">'
-        f'<title>{escape(title)}</title><link rel="icon" href="data:,"><style>{STYLE}{_STYLE}</style>'
-    )
-    body = "\n".join(part for part in parts if part)
-    return f'<!DOCTYPE html>\n<html lang="en"><head>{head}</head>\n<body><main>\n{body}\n</main></body></html>\n'
+    return markup.document(title, parts, style=STYLE + _STYLE)
 
 
 _STYLE = """

@@ -9,7 +9,8 @@ from rich.console import Console, Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.rounding import places_up
+from p2p_labeldp.reports.terminal.answers import columns, small
 from p2p_labeldp.results.ordered_views import ordered
 from p2p_labeldp.results.result import ClusterResult, Result, ViewResult
 from p2p_labeldp.results.verdict import Verdict
@@ -97,15 +98,8 @@ def _views(views: list[ViewResult]) -> Text:
     """Returns the weakest guarantee against each adversary, as plain text: a Rich table would truncate cells."""
     rows = [("who learns what", "epsilon", "at delta", "method")]
     for view in views:
-        delta = "0" if view.delta == 0 else digits_up(view.delta)
-        rows.append(
-            (
-                VIEWS.get(view.view, f"learner with {view.view.removeprefix('learner+')} members"),
-                places_up(view.epsilon),
-                delta,
-                view.method,
-            )
-        )
+        who = VIEWS.get(view.view, f"learner with {view.view.removeprefix('learner+')} members")
+        rows.append((who, places_up(view.epsilon), small(view.delta), view.method))
     width = max(21, *(len(who) for who, *_ in rows))
     return Text(
         "\n".join(f"{who:<{width}}  {epsilon:>7}  {delta:>8}  {method}" for who, epsilon, delta, method in rows)
@@ -114,16 +108,14 @@ def _views(views: list[ViewResult]) -> Text:
 
 def _clusters(clusters: list[ClusterResult]) -> Table:
     """Returns the guarantees of all clusters. Both epsilons have the same style, because both matter."""
-    table = Table(box=None, padding=(0, 0, 0, 2), pad_edge=False, header_style="")
-    for name in ("cluster", "size", "flip", "epsilon", "at delta", "local epsilon"):
-        table.add_column(name, justify="right", no_wrap=True)
+    table = columns("cluster", "size", "flip", "epsilon", "at delta", "local epsilon")
     for cluster in clusters:
         table.add_row(
             str(cluster.id),
             str(cluster.size),
             "-" if cluster.flip_probability is None else f"{cluster.flip_probability:.5g}",
             places_up(cluster.epsilon),
-            "0" if cluster.delta == 0 else digits_up(cluster.delta),
+            small(cluster.delta),
             places_up(cluster.local_epsilon),
         )
     return table

@@ -137,10 +137,7 @@ def _rosters(statement: Statement, summary: Happened) -> Check:
         map(len, summary.listed.values())
     ):
         return failed(name, "a peer is listed in two clusters")
-    return passed(
-        name,
-        f"the events have the same numbers for {number_of(len(summary.signed), 'roster')}",
-    )
+    return passed(name, f"the events have the same numbers for {number_of(len(summary.signed), 'roster')}")
 
 
 def _reports(statement: Statement, summary: Happened) -> Check:

@@ -29,14 +29,13 @@ from p2p_labeldp.auditing.observations import Array, DrawsOnes, DrawsRounds
 from p2p_labeldp.config import Clusters, Config, Mechanism, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.engines.peer_source import MAX_PEERS, PEERS, NetworkSource, unwatched
+from p2p_labeldp.engines.population_source import PopulationSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, largest_flip, local_epsilon
-from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.studies.measuring import own_mechanism
-from p2p_labeldp.studies.measuring.peer_source import PEERS, NetworkSource, unwatched
-from p2p_labeldp.studies.measuring.population_source import PopulationSource
 from p2p_labeldp.studies.measuring.row import Row
 
 POPULATION = "population"
@@ -139,7 +138,7 @@ class Question:
         Raises:
             ConfigurationError: The size is out of range.
         """
-        most = 10**6 if self.engine == POPULATION else MAX_CLUSTER_SIZE
+        most = 10**6 if self.engine == POPULATION else MAX_PEERS
         if not 2 <= check_count(size, "sizes") <= most:
             raise ConfigurationError(
                 f"{size} given; 2 to {most} members are possible (1/s^2 is 1 for 1)", field="sizes"

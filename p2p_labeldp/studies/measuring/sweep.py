@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from typing import Any
 
 from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.studies.measuring.one_size import Question, measure
-from p2p_labeldp.studies.measuring.peer_source import unwatched
 from p2p_labeldp.studies.measuring.row import Row
 from p2p_labeldp.studies.measuring.saved_rows import Kept
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from p2p_labeldp.engines.fault_simulation import scenario
+from p2p_labeldp.engines.fault_simulation import scenario, scenario_run
 from p2p_labeldp.engines.fault_simulation.faults import LEARNER
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.network.store import Store
@@ -12,7 +12,7 @@ from p2p_labeldp.network.store import Store
 @pytest.mark.parametrize("seed", [3, 61])
 def test_a_memory_store_equals_the_state_file_after_each_event(seed, party, tmp_path):
     """For all events that a peer or learner persists in a round with crashes."""
-    play = scenario.ScenarioRun(scenario.draw(seed, "crashes", early_endings=seed % 2 == 1))
+    play = scenario_run.ScenarioRun(scenario.draw(seed, "crashes", early_endings=seed % 2 == 1))
     written, disk = [], play._disks[party]
 
     class Tapped(MemoryStore):

@@ -14,7 +14,7 @@ from engines.fault_simulation.seeded_bugs import BUGS, SHOWN_BY, mate_is_never_o
 
 import p2p_labeldp
 from p2p_labeldp.auditing.invariants import MATE_FAILURE
-from p2p_labeldp.engines.fault_simulation import presets, scenario
+from p2p_labeldp.engines.fault_simulation import presets, scenario, scenario_run
 from p2p_labeldp.engines.fault_simulation import search as searching
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
@@ -58,7 +58,7 @@ def test_each_seeded_bug_is_found(name, monkeypatch):
     BUGS[name](monkeypatch)
     preset, first = SHOWN_BY.get(name, ("any", 0))
     results = (
-        scenario.play(scenario.draw(seed, preset, early_endings=seed % 2 == 1)).broken
+        scenario_run.play(scenario.draw(seed, preset, early_endings=seed % 2 == 1)).broken
         for seed in (first, *range(WITHIN))
     )
     assert any(broken and not broken[0].startswith("raised") for broken in results)
@@ -81,8 +81,8 @@ def test_a_failing_scenario_is_reduced_to_the_faults_it_needs(monkeypatch):
     drawn = scenario.draw(288, "any")
     assert len(drawn.faults) > 1
     assert [type(fault).__name__ for fault in failure.faults] == ["Lie"]
-    assert scenario.play(searching.only(drawn, failure.kept)).broken
-    assert not scenario.play(searching.only(drawn, [])).broken
+    assert scenario_run.play(searching.only(drawn, failure.kept)).broken
+    assert not scenario_run.play(searching.only(drawn, [])).broken
 
 
 def test_a_fault_index_outside_the_scenario_is_refused():
@@ -93,7 +93,7 @@ def test_a_fault_index_outside_the_scenario_is_refused():
 
 def test_the_same_seed_gives_the_same_trace_in_any_process_and_another_seed_another():
     seeds = range(20, 28)
-    here = [scenario.play(scenario.draw(seed, "any")).trace_hash for seed in seeds]
+    here = [scenario_run.play(scenario.draw(seed, "any")).trace_hash for seed in seeds]
     script = (
         "import json; from p2p_labeldp.engines.fault_simulation import scenario as s;"
         f"print(json.dumps([s.play(s.draw(seed, 'any')).trace_hash for seed in range({seeds.start}, {seeds.stop})]))"
@@ -107,4 +107,4 @@ def test_the_same_seed_gives_the_same_trace_in_any_process_and_another_seed_anot
 
 def test_a_fault_changes_the_trace():
     drawn = scenario.draw(11, "any")
-    assert scenario.play(drawn).trace_hash != scenario.play(searching.only(drawn, [])).trace_hash
+    assert scenario_run.play(drawn).trace_hash != scenario_run.play(searching.only(drawn, [])).trace_hash

@@ -16,6 +16,7 @@ from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.events import Ended, Exchanged, Flipped, Reported
+from p2p_labeldp.experiment import central_release
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.manifest import Deadlines, Masking
@@ -27,7 +28,6 @@ from p2p_labeldp.protocol.stored_events import Summed
 from p2p_labeldp.protocol.summing import lists
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 from p2p_labeldp.randomness import Secret, own_share_words
-from p2p_labeldp.results import central_mechanisms
 
 
 @pytest.fixture
@@ -43,7 +43,7 @@ def check_same_as_population(study, collected):
     terms = study.terms
     mechanism = MaskedCounts.calibrated(num_classes=len(terms.classes), epsilon=0.5, one_group=terms.masking.one_group)
     clusters = Clustering.from_payload(terms.clustering).assign(study.features)
-    arrays = central_mechanisms.play(mechanism, study.labels, clusters, seed=study.seed)
+    arrays = central_release.play(mechanism, study.labels, clusters, seed=study.seed)
     assert [list(one.counts) for one in collected.counted] == arrays.counts.tolist()
     assert [report.label for report in collected.reports] == arrays.labels.tolist()
     return arrays.counts.tobytes()

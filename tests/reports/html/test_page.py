@@ -13,10 +13,10 @@ from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
 from p2p_labeldp.reports import explanations as words
 from p2p_labeldp.reports import result_warnings as cautions
 from p2p_labeldp.reports.html import figures, page
-from p2p_labeldp.reports.html.saved_run import add_up
 from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results.result import Accuracy, ReportedLabel
+from p2p_labeldp.results.saved_run import add_up
 
 VOID = {"meta", "link", "br", "img", "input"}
 SHAPES = {"line", "rect", "circle", "polyline", "svg", "text"}

@@ -8,7 +8,7 @@ from reports.runs import changed, cluster, kept
 from p2p_labeldp.accounting import multiclass, planning
 from p2p_labeldp.accounting.distributions.exact_loss import local_delta
 from p2p_labeldp.accounting.multiclass import Classes
-from p2p_labeldp.reports.html import privacy_curves as profiles
+from p2p_labeldp.results import privacy_curves as profiles
 
 
 def test_curves_agree_with_the_accountant():

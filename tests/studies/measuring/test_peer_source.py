@@ -9,10 +9,10 @@ from p2p_labeldp import events as facts
 from p2p_labeldp.auditing.audit import audit_of_rounds, none_one_or_all
 from p2p_labeldp.auditing.conformance import ConformanceVerdict
 from p2p_labeldp.cli import main
+from p2p_labeldp.engines import peer_source as network_source
 from p2p_labeldp.engines import virtual
+from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.studies.measuring import peer_source as network_source
-from p2p_labeldp.studies.measuring.peer_source import NetworkSource
 
 
 def source(**more):

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.engines import population
+from p2p_labeldp.engines.population_source import PopulationSource
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.studies.measuring.population_source import PopulationSource
 
 
 def source(**more):

@@ -1,7 +1,4 @@
-"""Runs rounds of the population engine for an audit.
-
-``auditing`` and ``population`` do not import each other. This module joins them.
-"""
+"""Runs rounds of the population engine for an audit."""
 
 from __future__ import annotations
 

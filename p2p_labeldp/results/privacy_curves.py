@@ -10,9 +10,9 @@ from functools import lru_cache
 from p2p_labeldp.accounting import cluster as resampling
 from p2p_labeldp.accounting import multiclass, planning, shuffle
 from p2p_labeldp.accounting.multiclass import Classes
-from p2p_labeldp.mechanisms.randomized_response import local_epsilon
-from p2p_labeldp.reports.html.saved_run import RESAMPLING, SavedRun
 from p2p_labeldp.results.result import ClusterResult
+from p2p_labeldp.results.round_guarantees import shuffled_epsilon
+from p2p_labeldp.results.saved_run import RESAMPLING, SavedRun
 from p2p_labeldp.results.site_views import SITE
 
 POINTS = 25
@@ -111,12 +111,10 @@ def by_size(run: SavedRun) -> Curve:
 
 def _epsilon_without_losses(run: SavedRun, s: int, f: float, num_classes: int) -> float:
     delta = planning.roster_delta(s)
-    if num_classes == 2:
-        distribution = shuffle.epsilon if run.mechanism == "permute" else resampling.epsilon
-        return distribution(cluster_size=s, flip_probability=f, delta=delta)
     if run.mechanism == "permute":
-        classes = Classes(cluster_size=s, num_classes=num_classes, flip_probability=f)
-        return min(multiclass.shuffled(classes).epsilon(delta), local_epsilon(f, num_classes))
+        return shuffled_epsilon(s, f, delta, num_classes)
+    if num_classes == 2:
+        return resampling.epsilon(cluster_size=s, flip_probability=f, delta=delta)
     return planning.roster_epsilon(s, s, f, delta, num_classes=num_classes)
 
 

@@ -1,0 +1,103 @@
+"""Releases all labels at once, by a mechanism other than resampling, without peers or messages."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp import randomness
+from p2p_labeldp.events import Accepted, Counted, Ended, Event, Outcome
+from p2p_labeldp.learning import from_sums
+from p2p_labeldp.learning.corrected_loss import soft_targets
+from p2p_labeldp.mechanisms.interface import LabelMechanism, Labels
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.mechanisms.masked_feature_sums import GRID, Integers, MaskedFeatureSums, to_integers
+from p2p_labeldp.randomness import ShareWords
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class CentralRelease:
+    """One release of all labels.
+
+    Args:
+        mechanism: The mechanism.
+        clusters: Cluster of each peer, shape (n,).
+        labels: Noisy label of each peer, shape (n,).
+        targets: Soft targets to train on, shape (n, K); None for the ordinary loss.
+        counts: Noisy counts of ``masked_counts``, shape (C, K); None for other mechanisms.
+    """
+
+    mechanism: LabelMechanism | MaskedFeatureSums
+    clusters: npt.NDArray[np.int64]
+    labels: npt.NDArray[np.int64]
+    targets: npt.NDArray[np.float64] | None
+    counts: npt.NDArray[np.int64] | None = None
+
+    def counted(self) -> list[Counted]:
+        """Returns the noisy counts as events; none for other mechanisms."""
+        sizes, rows = np.bincount(self.clusters).tolist(), [] if self.counts is None else self.counts.tolist()
+        return [Counted(peer="learner", cluster=i, members=sizes[i], counts=tuple(row)) for i, row in enumerate(rows)]
+
+    def facts(self) -> Iterator[Event]:
+        """Yields a report and an outcome for each peer. There are no label requests."""
+        yield from self.counted()
+        for peer, (cluster, label) in enumerate(zip(self.clusters.tolist(), self.labels.tolist(), strict=True)):
+            yield Accepted(peer=peer, cluster=cluster, label=label)
+            yield Ended(peer=peer, outcome=Outcome.REPORTED)
+
+
+def play(
+    mechanism: LabelMechanism,
+    labels: npt.NDArray[np.integer[Any]],
+    clusters: npt.NDArray[np.int64],
+    *,
+    seed: int | None,
+) -> CentralRelease:
+    """Releases all labels, with random choices from the seed, or from the operating system if it is None.
+
+    Clusters must be numbered from 0, and none may be empty.
+    """
+    count = int(clusters.max()) + 1
+    rng = randomness.curator(seed)
+    if isinstance(mechanism, MaskedCounts):
+        released = mechanism.release(labels, clusters, count=count, rng=rng, words=randomness.ShareWords(seed))
+    else:
+        released = mechanism.release(labels, clusters, count=count, rng=rng)
+    targets = None
+    if released.counts is not None:
+        assert released.distributions is not None
+        targets = released.distributions[clusters]
+    elif released.correction > 0:
+        assert released.distributions is not None
+        targets = soft_targets(
+            released.labels,
+            num_classes=mechanism.num_classes,
+            distributions=released.distributions[clusters],
+            correction=released.correction,
+        )
+    return CentralRelease(
+        mechanism=mechanism, clusters=clusters, labels=released.labels, targets=targets, counts=released.counts
+    )
+
+
+def weights(
+    mechanism: MaskedFeatureSums, rows: Integers, labels: Labels, *, seed: int | None
+) -> npt.NDArray[np.float64]:
+    """Releases the sums of ``rows``, and returns the weights of the model that is fitted to them, shape (K, d + 1)."""
+    sums = mechanism.release(rows, labels, ShareWords(seed))
+    deviation = math.sqrt(len(rows) * mechanism.share_variance)
+    return from_sums.fit(rows / GRID, sums / GRID, deviation=deviation / GRID, rng=np.random.default_rng(seed))
+
+
+def model_labels(
+    mechanism: MaskedFeatureSums, features: npt.NDArray[np.float64], labels: Labels, *, seed: int | None
+) -> Integers:
+    """Returns the label that the model of the sums predicts for each peer, so that any other model can be trained."""
+    scale = features.std(axis=0)
+    rows = to_integers((features - features.mean(axis=0)) / np.where(scale > 1e-12, scale, 1.0))
+    return np.asarray((rows @ weights(mechanism, rows, labels, seed=seed).T).argmax(axis=1))

@@ -1,0 +1,65 @@
+"""Simulates a reconstruction attack on a named mechanism, and compares its success with the bound."""
+
+from __future__ import annotations
+
+import math
+from typing import Any
+
+from p2p_labeldp.auditing.conformance import SIGNIFICANCE, ConformanceVerdict
+from p2p_labeldp.auditing.lower_bound import CONFIDENCE
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.randomness import Stream, check_seed, numpy_generator
+from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
+from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
+from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
+from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
+from p2p_labeldp.updates.reconstruction_attack import MAX_SETS, attack_dictionary, attack_direction
+
+MAX_WORK = 5 * 10**8
+"""Maximum number of random values, or of compared subsets, in one attack. That many take less than a minute."""
+
+
+def simulate_attack(
+    name: str, prior: dict[str, Any], bound: ReconstructionBound, trials: int, seed: int
+) -> dict[str, Any]:
+    """Attacks the mechanism ``name``, and returns the success rate and whether it is within ``bound``.
+
+    ``prior`` has ``dimension`` and ``alpha`` for a direction, or ``size``, ``members`` and ``wrong`` for a subset.
+    """
+    kinds: dict[str, Any] = {"privunit2": PrivUnit2, "privunit-g": PrivUnitG, "privunit-inf": PrivUnitInfinity}
+    if name not in kinds:
+        raise ConfigurationError(f"{name!r} given; one of {', '.join(kinds)} is possible", field="attack")
+    if not prior:
+        raise ConfigurationError(
+            f"{name} given with --log-prior; the attack needs --dimension, --alpha, or --size, --members, --wrong",
+            field="attack",
+        )
+    words: int = prior["dimension"] if "alpha" in prior else prior["size"]
+    sets = 1 if "alpha" in prior else min(MAX_SETS, math.comb(words, prior["members"]))
+    most = MAX_WORK // (max(words, sets) * max(1, bound.participations))
+    if trials > most:
+        possible = f"1 to {most} are possible" if most else "fewer dimensions or participations are possible"
+        raise ConfigurationError(f"{trials} given; {possible} here", field="trials")
+    mechanism = kinds[name].calibrated(dimension=words, epsilon=bound.epsilon)
+    settings: dict[str, Any] = {
+        "trials": trials,
+        "participations": bound.participations,
+        "rng": numpy_generator(check_seed(seed), Stream.ATTACK),
+    }
+    if "alpha" in prior:
+        found = attack_direction(mechanism, alpha=prior["alpha"], **settings)
+    else:
+        found = attack_dictionary(mechanism, members=prior["members"], wrong=prior["wrong"], **settings)
+    above = found.success_lower(1.0 - SIGNIFICANCE) > bound.success
+    return {
+        "mechanism": name,
+        "trials": found.trials,
+        "breaches": found.breaches,
+        "success": found.success,
+        "posterior": found.posterior,
+        "standard_error": found.standard_error,
+        "success_lower": found.success_lower(),
+        "confidence": CONFIDENCE,
+        "seed": seed,
+        "verdict": (ConformanceVerdict.FAIL if above else ConformanceVerdict.PASS).value,
+    }
