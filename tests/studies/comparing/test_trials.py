@@ -13,7 +13,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.staged_rr import TwoStageRR
 from p2p_labeldp.studies import comparing
 from p2p_labeldp.studies.comparing import methods
-from p2p_labeldp.studies.comparing.trials import _trainers_coins
+from p2p_labeldp.studies.comparing.trials import _trainer_rng
 
 IRIS = config.load("iris")
 BREAST_CANCER = config.load("breast-cancer", ["data.peers=120", "clusters.count=4"])
@@ -103,7 +103,7 @@ def test_own_data_has_public_splits_and_secret_coins(tmp_path):
     first, second = (by_key(comparing.compare(chosen, seed=None, trials=4)) for _ in range(2))
     assert first["none"].accuracies == second["none"].accuracies
     assert len(set(first["none"].accuracies)) > 1  # other rows are held out
-    draws = [_trainers_coins(seed).random(4).tolist() for seed in (None, None, 1, 1, 2)]
+    draws = [_trainer_rng(seed).random(4).tolist() for seed in (None, None, 1, 1, 2)]
     assert draws[0] != draws[1]
     assert draws[2] == draws[3] != draws[4]
 
