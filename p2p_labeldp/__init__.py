@@ -15,7 +15,7 @@ The folders, from the bottom up; a module imports only from the lines above its 
 - ``network``: sockets, clocks and disks
 - ``engines``, ``results``: three ways to run a round; its result and signed statement
 - ``experiment``, ``updates``: from a configuration to a result; the whole pipeline of private model updates
-- ``reports``: tables, plots, the HTML report, the dashboard
+- ``reports``, ``sites``: tables, plots, the HTML report, the dashboard; a study among organisations
 - ``studies``, ``deployment``: the Python functions, comparing and measuring; files for containers
 - ``cli``: the commands
 
@@ -25,11 +25,13 @@ Importing the package is cheap: the names below are imported when they are first
 from __future__ import annotations
 
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp import _old_names as _old_names  # lets old import paths work
 
+TYPE_CHECKING = False  # importing `typing` would take longer than importing this package
 if TYPE_CHECKING:
+    from typing import Any
+
     from p2p_labeldp.accounting.planning import RosterPlan, plan_roster, roster_epsilon
     from p2p_labeldp.config import Config, load
     from p2p_labeldp.errors import ConfigurationError, LabelDPError

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
+from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan
-    from p2p_labeldp.deployment.shard import ShardContent
 
 HELP = """Write Docker Compose or Kubernetes files for one round.
 
@@ -72,9 +72,6 @@ Examples: TypeAlias = Annotated[
     ),
 ]
 Image: TypeAlias = Annotated[str, typer.Option(metavar="IMAGE", help="Image that configs/deploy/build-image builds.")]
-Overrides: TypeAlias = Annotated[
-    list[str] | None, typer.Option("--set", metavar="SECTION.KEY=VALUE", help="Replace a value.")
-]
 
 
 @app.command("compose", help=COMPOSE_HELP)
@@ -93,7 +90,7 @@ def compose(
     ] = None,
     overrides: Overrides = None,
 ) -> None:
-    """See ``COMPOSE_HELP``."""
+    """Runs ``p2p-labeldp deploy compose``, which ``COMPOSE_HELP`` describes."""
     from p2p_labeldp.deployment import compose as composing
     from p2p_labeldp.deployment import plan as planning
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
@@ -134,7 +131,7 @@ def k8s(
         typer.Option(metavar="NAME", help="Storage class with ReadWriteMany. With it, peers outlast their pods."),
     ] = None,
 ) -> None:
-    """See ``K8S_HELP``."""
+    """Runs ``p2p-labeldp deploy k8s``, which ``K8S_HELP`` describes."""
     if storage_class is not None and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", storage_class):
         raise ConfigurationError(
             f"{storage_class[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
@@ -164,7 +161,7 @@ def k8s(
 
 
 def _counted(shards: int | None) -> AbstractContextManager[None]:
-    """Adds to errors about the number of containers that it is ``--peers``, if ``--shards`` is not given."""
+    """Makes errors about ``--shards`` say that its value came from ``--peers``, if ``--shards`` was not given."""
     return renaming_field({} if shards is not None else {"--shards": "--shards (not given, so --peers)"})
 
 
@@ -178,30 +175,16 @@ def _plan(
     cores: float,
 ) -> Plan:
     from p2p_labeldp.deployment import plan as planning
+    from p2p_labeldp.deployment.shard import read_content
 
     settings = list(overrides or [])
     with renaming_field({"data.peers": "--peers"}):
         chosen = planning.configured(configuration, peers=peers, settings=settings)
-        held = None if examples is None else [_example(examples, i) for i in range(peers)]
+        files = None if examples is None else [str(Path(examples, f"{i}.json")) for i in range(peers)]
+        held = None if files is None else [read_content(file, field="--examples") for file in files]
         return planning.make(
             chosen, peers=peers, hosts=hosts, learner=learner, examples=held, settings=settings, cores=cores
         )
-
-
-def _example(directory: str, index: int) -> ShardContent:
-    import msgspec
-
-    from p2p_labeldp.deployment.shard import ShardContent
-
-    file = Path(directory) / f"{index}.json"
-    try:
-        return msgspec.json.decode(file.read_bytes(), type=ShardContent)
-    except OSError as exc:
-        raise ConfigurationError(f"{str(file)!r} can't be read: {exc.strerror}", field="--examples") from exc
-    except msgspec.DecodeError:
-        raise ConfigurationError(
-            f'{str(file)!r} is no example; it must be {{"features": [numbers], "label": "class"}}', field="--examples"
-        ) from None
 
 
 def _network(subnet: str | None) -> ipaddress.IPv4Network | None:

@@ -45,9 +45,10 @@ def command(
         bool, typer.Option("--json", help="Print the page's path and the warnings as one JSON object.")
     ] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp report``, which ``HELP`` describes."""
     from p2p_labeldp.reports import result_warnings
-    from p2p_labeldp.reports.html import page, saved_run
+    from p2p_labeldp.reports.html import page
+    from p2p_labeldp.results import saved_run
 
     runs = [saved_run.read(directory) for directory in directories]
     measured = [

@@ -36,12 +36,12 @@ from p2p_labeldp.results.result import ClusterResult, ViewResult
 SEARCHED_SIZE = 100
 """Largest roster for which the epsilon of a coalition is searched (a quarter of a second)."""
 MANY = 5
-"""Rosters from which on they are calculated together."""
+"""Minimum number of rosters for which guarantees are calculated in one batch instead of one by one."""
 NOT_SEARCHED = "bound: coalition in the roster, not searched"
 TRIED_SIZE = 1000
-"""Largest roster for which a few values are tried (one or two seconds each)."""
+"""Largest roster for which the values of ``TRIED`` are tested as a coalition's epsilon (one or two seconds each)."""
 TRIED = (1.0, 1.1, 1.5)
-"""The tried values, as multiples of the epsilon against the learner alone."""
+"""Candidates for a coalition's epsilon, as multiples of the epsilon against the learner alone."""
 
 
 def of_clusters(rosters: Iterable[CollectedRoster], config: Config, num_classes: int) -> list[ClusterResult]:
@@ -79,8 +79,8 @@ def of_views(
             {_plan(roster, 2): stated.epsilon for roster, stated in zip(rosters, clusters, strict=True)}
         )
     stated = [
-        _views(roster, promised, config.exchange.kind, num_classes, with_one)
-        for roster, promised in zip(rosters, clusters, strict=True)
+        _views(roster, guaranteed, config.exchange.kind, num_classes, with_one)
+        for roster, guaranteed in zip(rosters, clusters, strict=True)
     ]
     by_view: dict[str, list[Guarantee]] = {}
     for guarantee in (guarantee for cluster in stated for guarantee in cluster):
@@ -106,7 +106,9 @@ def plan_permutation(size: int, target_epsilon: float, num_classes: int = 2) -> 
         return loss.delta <= room
 
     flip = planning.least_flip(holds, num_classes)
-    while _shuffled(size, flip, delta, num_classes) > target_epsilon:  # one or two steps, because epsilon is rounded
+    while (
+        shuffled_epsilon(size, flip, delta, num_classes) > target_epsilon
+    ):  # one or two steps, because epsilon is rounded
         flip = planning.next_flip(flip, num_classes)
     return RosterPlan(size=size, delta=delta, holding_minimum=size, flip_probability=flip, num_classes=num_classes)
 
@@ -176,14 +178,17 @@ def _with_one_member(epsilons: dict[RosterPlan, float]) -> dict[RosterPlan, Guar
 
 
 def _delta_with_one(plan: RosterPlan) -> float:
-    """The delta of ``accounting.views``: one member requests the victim's flipped label with probability 1/s."""
+    """Returns the delta against the learner with one colluding member, as in ``accounting.views``.
+
+    That member requests the victim's flipped label with probability 1/s.
+    """
     return min((1 - plan.flip_probability) / plan.size + plan.delta, math.nextafter(1.0, 0.0))
 
 
 def _of_cluster(roster: CollectedRoster, config: Config, num_classes: int, *, fits: bool) -> ClusterResult:
     f, target = roster.flip_probability, config.mechanism.target_epsilon
     if config.exchange.kind == PERMUTE:
-        epsilon = _shuffled(roster.size, f, roster.delta, num_classes)
+        epsilon = shuffled_epsilon(roster.size, f, roster.delta, num_classes)
     elif fits:
         assert target is not None
         epsilon = target
@@ -200,7 +205,8 @@ def _of_cluster(roster: CollectedRoster, config: Config, num_classes: int, *, fi
 
 
 @lru_cache(maxsize=1024)
-def _shuffled(size: int, flip_probability: float, delta: float, num_classes: int) -> float:
+def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_classes: int) -> float:
+    """Returns epsilon against the learner alone if a trusted shuffler permutes the cluster's flipped labels."""
     if num_classes > 2:
         classes = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip_probability)
         local = randomized_response.local_epsilon(flip_probability, num_classes)
@@ -222,7 +228,7 @@ def _resampled(
 
 def _views(
     roster: CollectedRoster,
-    promised: ClusterResult,
+    guaranteed: ClusterResult,
     exchange: str,
     num_classes: int,
     with_one: dict[RosterPlan, Guarantee],
@@ -231,8 +237,8 @@ def _views(
         return _permuted_views(roster.size, roster.flip_probability, num_classes)
     plan = _plan(roster, num_classes)
     if plan in with_one:
-        return _all_views(plan, promised.epsilon, with_one[plan])
-    return _roster_views(plan, promised.epsilon)
+        return _all_views(plan, guaranteed.epsilon, with_one[plan])
+    return _roster_views(plan, guaranteed.epsilon)
 
 
 @lru_cache(maxsize=1024)
@@ -247,7 +253,7 @@ def _roster_views(plan: RosterPlan, epsilon: float) -> list[Guarantee]:
     if plan.size <= SEARCHED_SIZE:
         return roster_views(plan=plan, target_epsilon=known)
     local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
-    return _all_views(plan, epsilon, _with_one_mate(plan, epsilon, local))
+    return _all_views(plan, epsilon, _tried_with_one_member(plan, epsilon, local))
 
 
 def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Guarantee]:
@@ -258,19 +264,14 @@ def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Gu
     return [alone, with_one, everyone, mates]
 
 
-def _with_one_mate(plan: RosterPlan, alone: float, local: float) -> Guarantee:
-    """Returns the guarantee with the delta of ``accounting.views``."""
+def _tried_with_one_member(plan: RosterPlan, alone: float, local: float) -> Guarantee:
+    """Bounds epsilon against the learner with one member: the first of ``TRIED`` that holds, or the local epsilon."""
     if plan.size <= TRIED_SIZE and math.isfinite(local):
         delta = (1 - plan.flip_probability) / plan.size + plan.delta
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)
         for epsilon in (factor * alone for factor in TRIED):
             if epsilon < local and planning.roster_fits(*roster, epsilon, delta, 1, num_classes=plan.num_classes):
-                return Guarantee(
-                    view="learner+1",
-                    epsilon=epsilon,
-                    delta=delta,
-                    method=NOT_SEARCHED,
-                )
+                return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
     return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value")
 
 

@@ -16,6 +16,8 @@ from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.mechanism import Mechanism, Source, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count
+from p2p_labeldp.engines import peer_source, population_source
+from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
@@ -24,8 +26,7 @@ from p2p_labeldp.randomness import ShareWords
 from p2p_labeldp.reports.rounding import digits_up
 from p2p_labeldp.studies.arguments import check_audited_rounds, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
-from p2p_labeldp.studies.measuring import own_mechanism, peer_source, population_source
-from p2p_labeldp.studies.measuring.peer_source import PEERS, NetworkSource
+from p2p_labeldp.studies.measuring import own_mechanism
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -56,7 +57,7 @@ class Audited(Tabular):
     contract: dict[str, Any] | None = None
 
     def frame(self) -> pd.DataFrame:
-        """A row for each test."""
+        """Returns a data frame with a row for each test."""
         return frame_of(
             {"test": name, "p_value": value, "failed": name in self.failed} for name, value in self.conformance.items()
         )
@@ -187,7 +188,7 @@ def _noisy_counts(
 def _of_mechanism(
     mechanism: Mechanism | str, cluster_size: int, trials: int, flip: float | None, seed: int, at: dict[str, Any]
 ) -> Audited:
-    """Checks the contract of mechanisms, then audits the mechanism as what it claims to be."""
+    """Checks a user's mechanism against the contract, then audits it: as resampling if it has a flip probability."""
     name = mechanism if isinstance(mechanism, str) else type(mechanism).__name__
     with own_mechanism.blaming(name):
         own = own_mechanism.load(mechanism, flip_probability=flip) if isinstance(mechanism, str) else mechanism

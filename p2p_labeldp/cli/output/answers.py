@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -15,51 +15,24 @@ from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, UnsupportedC
 if TYPE_CHECKING:
     from rich.console import RenderableType
 
+Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
+
+_SAME_NAME = (
+    *("alpha", "attack", "calibration", "colluders", "confidence", "delta", "dask", "dimension", "engine", "epsilon"),
+    *("exchange", "jobs", "levels", "log_prior", "max_radius", "members", "participations", "peers", "radius"),
+    *("reports", "rounds", "seed", "size", "sizes", "success", "tolerated_loss", "trials", "wrong"),
+)
 OPTIONS = {
     "cluster_size": "--cluster-size",
     "flip_probability": "--flip",
     "num_classes": "--classes",
     "target_epsilon": "--epsilon",
-    **{
-        name: f"--{name.replace('_', '-')}"
-        for name in (
-            *(
-                "alpha",
-                "attack",
-                "calibration",
-                "colluders",
-                "confidence",
-                "delta",
-                "dask",
-                "dimension",
-                "engine",
-                "epsilon",
-                "exchange",
-                "jobs",
-                "levels",
-            ),
-            *(
-                "log_prior",
-                "max_radius",
-                "members",
-                "participations",
-                "peers",
-                "radius",
-                "reports",
-                "rounds",
-                "seed",
-                "size",
-                "sizes",
-                "success",
-            ),
-            *("tolerated_loss", "trials", "wrong"),
-        )
-    },
+    **{name: f"--{name.replace('_', '-')}" for name in _SAME_NAME},
 }
 """Option that sets each parameter, for error messages."""
 
 MAX_CLUSTER_SIZE = 10**7
-"""Accounts of a cluster of this size take some seconds."""
+"""Largest cluster size that the commands accept. Computing its epsilon takes some seconds."""
 LEAST_FLIP = 1e-300
 
 
@@ -106,7 +79,7 @@ def check_size(size: int) -> int:
 
 
 def check_flip(flip: float) -> float:
-    """Returns the flip probability unless products with it would lose digits. The library checks its other limits."""
+    """Refuses a positive flip probability so small that products with it underflow. The library checks the rest."""
     if 0 < flip < LEAST_FLIP:
         raise ConfigurationError(f"{flip} given; 0, or at least {LEAST_FLIP}, is possible", field="flip_probability")
     return flip
@@ -119,13 +92,18 @@ def check_colluders(colluders: int, size: int) -> int:
     return colluders
 
 
+def printable(line: str) -> str:
+    """Replaces control characters by "?", so that text from another party cannot control the terminal."""
+    return "".join(character if character.isprintable() else "?" for character in line)
+
+
 def to_json(record: Mapping[str, Any]) -> str:
-    """One line; an infinity is the string ``inf``, as in a run's result, and NaN is no answer."""
+    """Returns the record as one line of JSON. Infinity becomes the string ``inf``, and NaN raises an error."""
     return json_text.dumps(record)
 
 
 def answer(record: Mapping[str, Any], *tables: RenderableType, as_json: bool) -> None:
-    """Prints the record as JSON, or else the tables, which show the same."""
+    """Prints the record as JSON if ``as_json`` is set. Otherwise prints the tables, which have the same content."""
     if as_json:
         typer.echo(to_json(record))
         return

@@ -1,4 +1,4 @@
-"""The choices of a table's owner, and the columns that they are about."""
+"""The user's options for reading a table, and the lookup of the columns that they name."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ from p2p_labeldp.errors import ConfigurationError
 
 READ = "data.read"
 KINDS = ("number", "category")
+_FORMS = "COLUMN:TEXT=READING, COLUMN:number or COLUMN:category"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Choices:
-    """What the owner of a table says about it. What is not given is detected.
+    """The user's options for reading a table. Settings that are not given are detected.
 
     Args:
         classes: The classes, in order.
@@ -42,7 +43,7 @@ class Choices:
 
 @dataclass(slots=True, kw_only=True)
 class ColumnChoice:
-    """What ``Choices.read`` says about one column.
+    """The entries of ``Choices.read`` for one column, parsed.
 
     Args:
         kind: ``number`` or ``category``; None if it is to be detected.
@@ -76,7 +77,7 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
 
 
 def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
-    """What ``Choices.read`` says, by column.
+    """Parses the entries of ``Choices.read`` and groups them by column.
 
     Raises:
         ConfigurationError: An entry has another form, or names no column.
@@ -87,22 +88,18 @@ def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
         if name is None:
             stem, colon, _ = entry.partition(":")
             if not colon:
-                raise ConfigurationError(
-                    f"{entry!r} given; COLUMN:TEXT=READING, COLUMN:number or COLUMN:category is needed", field=READ
-                )
+                raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
             name = check_column(stem, rows, READ)
             what = entry[len(stem) + 1 :]
         else:
             what = entry[len(name) + 1 :]
+        text, equals, reading = what.rpartition("=")
+        if what not in KINDS and not (equals and text):
+            raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
         choice = found.setdefault(name, ColumnChoice())
         if what in KINDS:
             choice.kind = what
             continue
-        text, equals, reading = what.rpartition("=")
-        if not equals or not text:
-            raise ConfigurationError(
-                f"{entry!r} given; COLUMN:TEXT=READING, COLUMN:number or COLUMN:category is needed", field=READ
-            )
         if text not in rows.column(name).texts:
             raise ConfigurationError(f"{entry!r} given; no row has {text!r} in column {name!r}", field=READ)
         choice.texts[text] = reading.strip()
