@@ -9,9 +9,6 @@ from __future__ import annotations
 import importlib
 import sys
 from importlib.machinery import ModuleSpec, PathFinder
-from importlib.util import find_spec
-from types import CodeType, ModuleType
-from typing import Any, Protocol
 
 TYPE_CHECKING = False  # every import of the package runs this module, and these imports would take 30 ms
 if TYPE_CHECKING:
@@ -286,7 +283,6 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "of_study": "engines.interface",
     },
     "protocol.address": {
-        "Destination": "_old_names",
         "Traffic": "network.http.client",
     },
     "protocol.peer.report_phase": {
@@ -395,18 +391,6 @@ REPLACED = {
 """Modules whose old path now is a package, which gives their names too."""
 
 
-class Destination(Protocol):
-    """Attributes of an ``Address``. Older programs use this type in annotations and as a base class."""
-
-    @property
-    def peer_id(self) -> bytes: ...
-    @property
-    def host(self) -> str: ...
-    @property
-    def port(self) -> int: ...
-
-
-class _OldPaths(MetaPathFinder, Loader):
 class _OldPaths(Loader):
     """Finds a module under its old path, and gives the module under the new one."""
 

@@ -312,7 +312,7 @@ def test_an_impossible_experiment_is_refused_before_anything_starts(monkeypatch,
 
 @pytest.mark.parametrize("overrides", [["policy.epsilon=1"], ["policy.colluders=2", "policy.colluder_epsilon=1"]])
 def test_limits_of_peers_are_refused_where_there_are_none(overrides):
-    with pytest.raises(ConfigurationError, match="it is peers that keep limits"):
+    with pytest.raises(ConfigurationError, match="this engine has no peers"):
         run_small(*overrides, engine="population", seed=0)
 
 
@@ -329,8 +329,7 @@ def test_a_permutation_is_refused_where_peers_talk(monkeypatch, engine):
     with pytest.raises(ConfigurationError) as caught:
         run(small("exchange.kind=permute"), engine=engine, seed=0)
     assert str(caught.value) == (
-        "exchange.kind: 'permute' given; 'resample' is what peers can do, a trusted shuffler exists on the population"
-        " engine only"
+        "exchange.kind: 'permute' given; peers can only 'resample'; a trusted shuffler needs the population engine"
     )
 
 

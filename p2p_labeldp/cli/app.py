@@ -12,6 +12,8 @@ Every error is one line on stderr.
 
 from __future__ import annotations
 
+import atexit
+import gc
 import reprlib
 import sys
 from collections.abc import Container, Sequence
@@ -92,6 +94,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     Args:
         arguments: Command and options. Default: those of the process.
     """
+    if arguments is None:  # the process ends after this command, and need not search its libraries for garbage then
+        atexit.register(gc.freeze)
     words = sys.argv[1:] if arguments is None else list(arguments)
     try:
         status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)

@@ -35,15 +35,14 @@ def supported(config: Config, engine: str) -> None:
         )
     if config.exchange.kind == PERMUTE and engine != "population":
         raise ConfigurationError(
-            f"{PERMUTE!r} given; 'resample' is what peers can do, a trusted shuffler exists on the population engine"
-            " only",
+            f"{PERMUTE!r} given; peers can only 'resample'; a trusted shuffler needs the population engine",
             field="exchange.kind",
         )
     for name in ("epsilon", "local_epsilon", "colluders", "colluder_epsilon"):
         # This engine does not enforce peer limits. Refuse the run instead of ignoring the limit.
         if engine == "population" and getattr(config.policy, name) is not None:
             raise ConfigurationError(
-                f"{getattr(config.policy, name)} given; this engine has no peers; remove the limit or use another",
+                f"{getattr(config.policy, name)} given; this engine has no peers; remove the limit or change --engine",
                 field=f"policy.{name}",
             )
 

@@ -107,8 +107,8 @@ def suggest(
     """
     if len(features) < minimum_size:
         raise ConfigurationError(
-            f"{len(features)} rows are left for training, fewer than the {minimum_size} of the least cluster; take"
-            " more rows, or --set clusters.minimum_size to a smaller size, which needs more noise",
+            f"{len(features)} rows are left for training, fewer than the {minimum_size} that one cluster needs; add"
+            " rows, or --set clusters.minimum_size to a smaller size, which needs more noise",
             field="data.csv",
         )
     count = count_for(len(features), minimum_size, num_classes, kind=kind, target_epsilon=target_epsilon)

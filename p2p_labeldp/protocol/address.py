@@ -6,7 +6,7 @@ import ipaddress
 import re
 from collections.abc import Callable
 from functools import lru_cache
-from typing import TypeAlias
+from typing import Protocol, TypeAlias
 
 import msgspec
 
@@ -110,3 +110,14 @@ def parse_place(text: str, *, field: str = "address") -> tuple[str, int]:
         raise ConfigurationError(f"{text[:200]!r} given; host:port is needed, the port 1 to 65535", field=field)
     authority(host, int(port))
     return host, int(port)
+
+
+class Destination(Protocol):
+    """Attributes of an ``Address``. Only older programs use this type, in annotations and as a base class."""
+
+    @property
+    def peer_id(self) -> bytes: ...
+    @property
+    def host(self) -> str: ...
+    @property
+    def port(self) -> int: ...

@@ -1,14 +1,19 @@
-"""Formats upper bounds, always rounded up."""
+"""Formats bounds so that they stay true: upper bounds are rounded up, lower bounds down."""
 
 from __future__ import annotations
 
 import math
-from decimal import ROUND_CEILING, Context, Decimal
+from decimal import ROUND_CEILING, ROUND_FLOOR, Context, Decimal
 
 
 def places_up(value: float) -> str:
     """Returns a number with three decimals, rounded up."""
     return "inf" if math.isinf(value) else str(Decimal(value).quantize(Decimal("0.001"), rounding=ROUND_CEILING))
+
+
+def places_down(value: float) -> str:
+    """Returns a finite number with three decimals, rounded down."""
+    return str(Decimal(value).quantize(Decimal("0.001"), rounding=ROUND_FLOOR))
 
 
 def digits_up(value: float) -> str:

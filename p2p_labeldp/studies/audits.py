@@ -23,7 +23,7 @@ from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.randomness import ShareWords
-from p2p_labeldp.reports.rounding import digits_up
+from p2p_labeldp.reports.rounding import digits_up, places_down
 from p2p_labeldp.studies.arguments import check_audited_rounds, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
 from p2p_labeldp.studies.measuring import own_mechanism
@@ -65,7 +65,7 @@ class Audited(Tabular):
     def __repr__(self) -> str:
         failed = f": {', '.join(self.failed)}" if self.failed else ""
         return (
-            f"epsilon is at least {self.epsilon_lower:.3f} at delta {digits_up(self.delta)}, with confidence"
+            f"epsilon is at least {places_down(self.epsilon_lower)} at delta {digits_up(self.delta)}, with confidence"
             f" {self.confidence:g}\nverdict {self.verdict}{failed}"
         )
 

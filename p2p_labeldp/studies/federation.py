@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp import config as configs
-from p2p_labeldp.accounting.ledger.releases import MaskedSums
+from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import own_errors
@@ -86,12 +86,13 @@ def federate(
             rounds=done.rounds,
         )
         spent.record(sums, seeded=True)
-    elif done.central.noise_multiplier > 0 and done.local is not None and done.local.participations:
-        spent.updates(
-            noise_multiplier=done.central.noise_multiplier,
-            sampling_probability=prepared.planned.sampling_rate,
-            rounds=done.rounds,
-            report_epsilon=done.local.epsilon_report,
-            reports=done.local.participations,
-        )
+    elif (local := done.local) is not None and local.participations:
+        noise, epsilon, reports = done.central.noise_multiplier, local.epsilon_report, local.participations
+        if noise > 0:
+            models = NoisySteps(
+                noise_multiplier=noise, sampling_probability=prepared.planned.sampling_rate, steps=done.rounds
+            )
+            spent.record(UpdateRounds(models=models, report_epsilon=epsilon, reports=reports), seeded=True)
+        else:  # only the noise in the reports protects against readers of the models
+            spent.record(PureRelease(mechanism="updates", level=epsilon, times=reports), seeded=True)
     return Federated(result=done, accountant=spent, warnings=tuple(prepared.warnings))

@@ -181,7 +181,7 @@ def test_configuration_can_name_a_table(capsys, tmp_path, csv, monkeypatch):
         ((*NAMED, "--seed", "-1"), "--seed: -1 given"),
         (
             ("--csv", "many.csv", "--label", "outcome"),
-            "--engine: 1600 rows for training would be 1600 processes, more than 1500; say --engine population, or",
+            "--engine: 1600 rows for training would be 1600 processes, more than 1500; use --engine population, or",
         ),
     ],
 )

@@ -19,12 +19,12 @@ MISTAKES = [
     (("--csv", "untold.csv", "--label", "outcome"), "--label: column 'outcome' is empty in 40% of the rows; take the"),
     (
         ("--csv", "few.csv", "--label", "outcome"),
-        "--csv: 16 rows are left for training, fewer than the 20 of the least cluster; take more rows, or",
+        "--csv: 16 rows are left for training, fewer than the 20 that one cluster needs; add rows, or",
     ),
     (("--csv", "five.csv", "--label", "outcome"), "--csv: 5 rows with a label; 10 or more are needed"),
     (
         (*NAMED, "--clusters", "30"),
-        "--clusters: 30 given; 120 rows for training make at most 6 clusters of 20 or more: fewer clusters, or",
+        "--clusters: 30 given; 120 rows for training allow at most 6, with 20 or more each; use fewer clusters, or",
     ),
     ((*NAMED, "--classes", "ill"), "--classes: 1 classes given; 2 to 256"),
     ((*NAMED, "--separator", "x"), "--separator: 'x' given; one of , ; | tab is"),

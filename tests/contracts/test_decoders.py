@@ -28,6 +28,8 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import effects, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol import stored_events as kept
+from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -39,6 +41,7 @@ PARTS = (m.Place, m.Contact)  # inside Digest and Offer
 NOT_READ = (m.Message,)  # a base
 KEPT = {one for one in vars(kept).values() if isinstance(one, type) and one.__module__ == kept.__name__}  # on disk
 EFFECTS = {effects.Address, *typing.get_args(effects.Effect)}  # from a machine to its host, in memory
+PIPED = {RoundParameters, Collected, CollectedRoster, Evidence}  # between a launcher and its learner process
 
 READ_ELSEWHERE = {
     "sites/invitation.py": "an invitation in a file of the user's; tests/sites/test_commands.py",
@@ -98,7 +101,7 @@ def struct_types():
             members = vars(importlib.import_module(module.name)).values()
             found |= {one for one in members if isinstance(one, type) and issubclass(one, msgspec.Struct)}
     ours = (protocol.__name__, updates.protocol.__name__)
-    return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS
+    return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS - PIPED
 
 
 def test_every_type_that_travels_has_a_decoder_tested_here():

@@ -118,6 +118,14 @@ def test_private_updates_have_an_account_for_each_adversary():
     assert done.frame()["view"].tolist() == ["models", "learner"]
 
 
+def test_private_updates_without_the_learners_noise_still_enter_the_account():
+    settings = {"updates.rounds": 3, "data.peers": 100, "updates.target_epsilon": None, "updates.sigma": 0.0}
+    done = p2p_labeldp.federate(settings=settings)
+    for view in "learner", "models":
+        assert done.accountant.epsilon(0.0, view=view) == done.result.local.epsilon > 0
+    assert "seed" in repr(done.accountant)
+
+
 def test_a_mechanism_is_audited_as_an_object():
     class Keeps:
         classes = 2

@@ -14,7 +14,7 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
 
 
 def accounted(record: Mapping[str, Any]) -> list[RenderableType]:
@@ -49,7 +49,7 @@ def planned(record: Mapping[str, Any], *, delta: float) -> list[RenderableType]:
 
 def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: float) -> list[RenderableType]:
     """Returns the output of ``audit``. The verdict names the failed checks, the smallest p-value first."""
-    lower = Decimal(record["epsilon_lower"]).quantize(Decimal("0.001"), rounding=ROUND_FLOOR)
+    lower = places_down(record["epsilon_lower"])
     rows = {
         "measured": f"epsilon is at least {lower} at delta {small(record['delta'])},"
         f" confidence {record['confidence']:g}; a lower bound, not a guarantee",
