@@ -48,7 +48,7 @@ def times(played: EngineResult) -> str:
         "ended": Ended,
     }
     last = {
-        name: max((fact.at for fact in played.facts if isinstance(fact, kind)), default=0.0)
+        name: max((event.at for event in played.facts if isinstance(event, kind)), default=0.0)
         for name, kind in steps.items()
     }
     return ", ".join(f"{name} {at:.1f} s" for name, at in last.items())
@@ -69,8 +69,8 @@ def main() -> int:
     took = time.monotonic() - began
     children = resource.getrusage(resource.RUSAGE_CHILDREN)
     cpu = children.ru_utime + children.ru_stime + time.process_time() - before
-    ends = collections.Counter(str(fact.outcome) for fact in played.facts if isinstance(fact, Ended))
-    kinds = collections.Counter(fact.about for fact in played.facts if isinstance(fact, Exchanged))
+    ends = collections.Counter(str(event.outcome) for event in played.facts if isinstance(event, Ended))
+    kinds = collections.Counter(event.about for event in played.facts if isinstance(event, Exchanged))
     print(f"{chosen.peers} peers: {dict(ends)}, {took:.1f} s, {cpu:.1f} s of CPU, {played.messages} messages")
     print(f"last of all peers: {times(played)}")
     print(f"requests: {dict(kinds.most_common())}")

@@ -151,9 +151,9 @@ async def measure(peers: int, slow: float) -> tuple[float, list[float], dict[str
     facts: list[Event] = []
     opened = asyncio.Event()
 
-    def sink(fact: Event) -> None:
-        facts.append(fact)
-        if isinstance(fact, Opened):
+    def sink(event: Event) -> None:
+        facts.append(event)
+        if isinstance(event, Opened):
             opened.set()
 
     study = study_of(peers, per_process=peers, deadlines=DEADLINES, gossip_period=GOSSIP_PERIOD)
@@ -173,14 +173,14 @@ async def measure(peers: int, slow: float) -> tuple[float, list[float], dict[str
     spent += time.process_time() - began
     floors.append(await floor_beside(peers, asks, reports))
     await until(d.closing + 0.2)
-    seen = sum(isinstance(fact, Accepted) for fact in facts)
+    seen = sum(isinstance(event, Accepted) for event in facts)
     began = time.process_time()
     await until(d.report + 1.0)
     spent += time.process_time() - began
-    accepted = sum(isinstance(fact, Accepted) for fact in facts) - seen
+    accepted = sum(isinstance(event, Accepted) for event in facts) - seen
     floors.append(await floor_beside(peers, asks, reports))
     await round_
-    ended = Counter(f"{fact.outcome} {fact.reason or ''}".strip() for fact in facts if isinstance(fact, Ended))
+    ended = Counter(f"{event.outcome} {event.reason or ''}".strip() for event in facts if isinstance(event, Ended))
     return spent / peers, floors, {"reports in the window": accepted, **ended}
 
 

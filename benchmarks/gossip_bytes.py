@@ -40,8 +40,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.interface import LocalRound, PeerSpec, of_study, peer_specs
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.protocol import manifest as manifests
-from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol import manifest, wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.learner.collector import Collector
@@ -141,8 +140,8 @@ class World:
         learner, round_keys = Keys(b"L" * 32), Keys(b"R" * 32)
         self._learner = learner.peer_id
         terms = study.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
-        envelope = manifests.sign(terms, learner)
-        self._opened = manifests.open_manifest(envelope, keys=learner, learner=learner.peer_id)
+        envelope = manifest.sign(terms, learner)
+        self._opened = manifest.open_manifest(envelope, keys=learner, learner=learner.peer_id)
         self._collector = Collector(
             envelope=envelope,
             opened=self._opened,
@@ -215,7 +214,7 @@ class World:
     @property
     def reported(self) -> int:
         """Returns the number of peers with an accepted report and a receipt."""
-        return sum(isinstance(fact, Ended) and fact.outcome is Outcome.REPORTED for fact in self._network.facts)
+        return sum(isinstance(event, Ended) and event.outcome is Outcome.REPORTED for event in self._network.facts)
 
     def multiples(self) -> dict[str, float]:
         """Returns the bytes by purpose, as multiples of every record of the cluster once."""

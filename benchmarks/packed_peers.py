@@ -92,7 +92,7 @@ def main() -> int:
     played = launcher.play(chosen)
     took, cpu = time.monotonic() - began, cpu_seconds() - cpu
     outcomes = collections.Counter(
-        f"{fact.outcome} {fact.reason or ''}".strip() for fact in played.facts if isinstance(fact, Ended)
+        f"{event.outcome} {event.reason or ''}".strip() for event in played.facts if isinstance(event, Ended)
     )
     print(f"{len(chosen)} peers, {options.per_process} a process: {dict(outcomes)}")
     exchanges = (played.messages or 0) / 2

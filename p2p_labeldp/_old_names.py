@@ -374,6 +374,7 @@ RENAMED = {
     "TrafficCount": "Traffic",
     "UserTable": "OwnTable",
     "Verification": "Verdict",
+    "VirtualParty": "Machine",
     "arrange": "tell",
     "draw_rare_events": "tosses",
     "occupancy_distribution": "occupancy_law",

@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, Protocol
 
 import msgspec
 
@@ -38,9 +38,8 @@ from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
 from p2p_labeldp.events import Event
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Persist, Send
+from p2p_labeldp.protocol.effects import Effect, Persist, Send
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, AnyMessage, GetManifest, ManifestReply, Message
 from p2p_labeldp.protocol.round_outcome import collected
@@ -50,6 +49,19 @@ from p2p_labeldp.randomness import Stream
 
 DEFAULT_LATENCY = (0.001, 0.02)  # seconds one way, uniform
 _time = struct.Struct(">d").pack
+
+
+class VirtualParty(Protocol):
+    """A party on the in-memory network: a ``StateMachine``, or a wrapper that changes or drops its messages."""
+
+    def start(self, now: float) -> None: ...
+    def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message | None: ...  # None: no reply is sent
+    def answered(self, send_id: int, reply: AnyMessage, now: float) -> None: ...
+    def failed(self, send_id: int, reason: str, now: float) -> None: ...
+    def wake(self, now: float) -> None: ...
+    def wake_at(self) -> float | None: ...
+    def close(self, now: float) -> None: ...
+    def effects(self) -> list[Effect]: ...
 
 
 class _TransparentKeys:
@@ -96,7 +108,7 @@ class Killed(Exception):
 class _Node:
     __slots__ = ("armed", "machine", "peer_id", "store")
 
-    def __init__(self, machine: StateMachine, peer_id: bytes, store: Callable[[Event], None] | None) -> None:
+    def __init__(self, machine: VirtualParty, peer_id: bytes, store: Callable[[Event], None] | None) -> None:
         self.machine = machine
         self.peer_id = peer_id
         self.store = store
@@ -126,7 +138,7 @@ class VirtualNetwork:
         """Calls ``action(*given)`` at the virtual time ``when``."""
         heapq.heappush(self._heap, (when, next(self._count), action, given))
 
-    def add(self, machine: StateMachine, address: Address, *, store: Callable[[Event], None] | None = None) -> None:
+    def add(self, machine: VirtualParty, address: Address, *, store: Callable[[Event], None] | None = None) -> None:
         """Adds a state machine and starts it now.
 
         Args:
@@ -164,8 +176,8 @@ class VirtualNetwork:
     def _trace_delivery(self, to: bytes, message: Message) -> None:
         self._trace.update(_time(self.now) + to + type(message).__name__.encode())
 
-    def _state(self, fact: Event) -> None:
-        public = exported(fact)
+    def _state(self, event: Event) -> None:
+        public = exported(event)
         if public is not None:
             self._trace.update(encode(public))
             self.facts.append(public)

@@ -7,7 +7,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import randomized_response
-from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import central_mechanisms
 
 ENGINES = ("processes", "virtual", "population")
 MAX_PROCESSES = 1500
@@ -23,12 +23,12 @@ def check_engine(engine: str) -> str:
 
 def supported(config: Config, engine: str) -> None:
     kind = config.mechanism.kind
-    if kind not in central.RUN_BY_PEERS and engine != "population":
+    if kind not in central_mechanisms.RUN_BY_PEERS and engine != "population":
         raise ConfigurationError(
             f"{kind!r} given; peers run 'resampling' and 'masked_counts'; for other kinds add --engine population",
             field="mechanism.kind",
         )
-    if kind != central.RESAMPLING and config.exchange.kind == PERMUTE:
+    if kind != central_mechanisms.RESAMPLING and config.exchange.kind == PERMUTE:
         raise ConfigurationError(
             f"{PERMUTE!r} given with mechanism.kind {kind!r}, which exchanges nothing; it goes with 'resampling'",
             field="exchange.kind",

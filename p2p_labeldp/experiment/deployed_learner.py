@@ -10,13 +10,11 @@ from typing import TYPE_CHECKING, Any
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Event, Outcome, SumEnded, Traffic
-from p2p_labeldp.experiment import preparation as preparing
-from p2p_labeldp.experiment import run_round as playing
-from p2p_labeldp.experiment import training as learning
+from p2p_labeldp.experiment import preparation, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import Progress, Silence
 from p2p_labeldp.experiment.running import Run, versions
-from p2p_labeldp.network import event_loop as loops
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret
@@ -44,27 +42,27 @@ def learn(
     Raises:
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
     """
-    from p2p_labeldp.network import learner as learner_process
+    from p2p_labeldp.network import learner
 
     began, progress = time.monotonic(), progress or Silence()
-    prepared = preparing.prepare(config, engine="processes", seed=preparing.PUBLIC_SEED)
+    prepared = preparation.prepare(config, engine="processes", seed=preparation.PUBLIC_SEED)
     terms = prepared.deployed_terms
     keys, proposal = setup.keys, setup.proposal
     opened_at: float | None = None
-    resumed = learner_process.in_a_round(setup.store)
+    resumed = learner.in_a_round(setup.store)
     if proposal is not None and not resumed:
-        opened_at = learner_process.check_proposal(proposal, terms=terms, keys=keys).opened  # before it listens
+        opened_at = learner.check_proposal(proposal, terms=terms, keys=keys).opened  # before it listens
     heard: list[Event] = []
 
-    def hear(fact: Event) -> None:
-        heard.append(fact)
-        progress.happened(fact)
+    def hear(event: Event) -> None:
+        heard.append(event)
+        progress.happened(event)
         if setup.sink is not None:
-            setup.sink(fact)
-        elif isinstance(fact, Accepted):
-            say(f"{fact.at:6.1f} s  accepted a report for cluster {fact.cluster}")
-        elif isinstance(fact, SumEnded) and fact.failure is not None:
-            say(f"{fact.at:6.1f} s  group {fact.group} has no sum: {fact.failure}")
+            setup.sink(event)
+        elif isinstance(event, Accepted):
+            say(f"{event.at:6.1f} s  accepted a report for cluster {event.cluster}")
+        elif isinstance(event, SumEnded) and event.failure is not None:
+            say(f"{event.at:6.1f} s  group {event.group} has no sum: {event.failure}")
 
     def announce(address: Address) -> None:
         left = terms.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
@@ -76,26 +74,26 @@ def learn(
 
     progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=prepared.pace)
     listening = replace(setup, sink=hear, announce=announce, retold=heard.append)
-    collected = loops.run(learner_process.run_until_signal(terms, listening, stopping))
+    collected = event_loop.run(learner.run_until_signal(terms, listening, stopping))
     progress.learning()
-    noisy = playing.noisy_of(prepared, collected)
+    noisy = run_round.noisy_of(prepared, collected)
     members = sum(roster.size for roster in collected.rosters)
     counts = {Outcome.REPORTED.value: len(noisy.labels), Outcome.UNREACHABLE.value: members - len(noisy.labels)}
-    traffic = [fact for fact in heard if isinstance(fact, Traffic)]
-    model = learning.fit(prepared, noisy)
+    traffic = [event for event in heard if isinstance(event, Traffic)]
+    model = training.fit(prepared, noisy)
     result = Result(
         peers=members,
         outcomes={name: count for name, count in counts.items() if count},
         **guarantees_of(prepared, collected.rosters, collected.counted),
         accuracy=Accuracy(
-            private=None if model is None else learning.measured(prepared, model),
+            private=None if model is None else training.measured(prepared, model),
             non_private=None,
             majority=None,
             held_out=len(prepared.split.test_labels),
         ),
         seconds={"total": time.monotonic() - began},
-        messages=sum(fact.messages for fact in traffic),
-        bytes=sum(fact.bytes for fact in traffic),
+        messages=sum(event.messages for event in traffic),
+        bytes=sum(event.bytes for event in traffic),
         config_hash=config_hash(config),
         seed=None,
         versions=versions(),

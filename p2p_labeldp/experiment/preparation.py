@@ -17,16 +17,15 @@ import numpy.typing as npt
 
 from p2p_labeldp import randomness
 from p2p_labeldp.config import Config, Data, PhaseSeconds
-from p2p_labeldp.data import clustering, datasets, topology
-from p2p_labeldp.data import user_tables as owndata
+from p2p_labeldp.data import clustering, datasets, topology, user_tables
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.user_tables import Choices, TableReading, UserTable
-from p2p_labeldp.engines import phase_lengths as pace
+from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import config_checks as possible
+from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
@@ -34,8 +33,7 @@ from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
-from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import feature_sums
+from p2p_labeldp.results import central_mechanisms, feature_sums
 
 PUBLIC_SEED = 0
 """Seed of public random choices: which rows are held out, and where KMeans starts."""
@@ -112,23 +110,23 @@ def prepare(
         ConfigurationError: A value of the configuration is not allowed, or does not fit the data.
     """
     began = time.monotonic()
-    possible.check_engine(engine)
+    config_checks.check_engine(engine)
     public_seed = randomness.check_seed(public_seed if seed is None else seed)
-    possible.supported(config, engine)
+    config_checks.supported(config, engine)
     own = own_table(config) if table is None else table
-    possible.shareable(config, own, seed)
+    config_checks.shareable(config, own, seed)
     split = split_of(config, seed=public_seed, table=own, data_directory=data_directory)
     mechanism: LabelMechanism | MaskedFeatureSums | None = None
     if config.mechanism.kind == feature_sums.KIND:
         mechanism = feature_sums.configured(
             config.mechanism, num_classes=len(split.label_space), peers=len(split.train_labels)
         )
-    elif config.mechanism.kind != central.RESAMPLING:
-        mechanism = central.mechanism_of(config, len(split.label_space))
-    possible.flip(config, len(split.label_space))
+    elif config.mechanism.kind != central_mechanisms.RESAMPLING:
+        mechanism = central_mechanisms.mechanism_of(config, len(split.label_space))
+    config_checks.flip(config, len(split.label_space))
     peers = len(split.train_labels)
     if own is not None:
-        possible.rows(config, peers, engine)
+        config_checks.rows(config, peers, engine)
     if clustered is None:
         clustered = clustering.clustered(
             split.train_features,
@@ -145,7 +143,7 @@ def prepare(
             field="clusters.count",
         )
     masking, pairs = _masking(mechanism, sizes, engine) if isinstance(mechanism, MaskedCounts) else (None, 0)
-    chosen = pace.configured(config, peers=peers, engine=engine, clusters=fitted.count, pairs=pairs)
+    chosen = phase_lengths.configured(config, peers=peers, engine=engine, clusters=fitted.count, pairs=pairs)
     key = config.policy.enrolment_key
     study = LocalRound(
         terms=RoundParameters(
@@ -219,7 +217,7 @@ def _read(data: Data, version: tuple[int, int]) -> UserTable:
         read=data.read,
         sheet=data.sheet,
     )
-    return owndata.load(data.csv, label=data.label, choices=choices)
+    return user_tables.load(data.csv, label=data.label, choices=choices)
 
 
 def own_table(config: Config) -> UserTable | None:

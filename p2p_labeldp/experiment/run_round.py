@@ -28,7 +28,7 @@ from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
-from p2p_labeldp.results import round_guarantees as promise
+from p2p_labeldp.results import round_guarantees
 from p2p_labeldp.results.result import Noisy, count_outcomes
 from p2p_labeldp.results.statement import Basis, Engine
 
@@ -104,10 +104,10 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
     """
     accounting = threading.Thread(target=_account_for_plans, args=(prepared,), daemon=True)
 
-    def happened(fact: Event) -> None:
-        if isinstance(fact, Committed) and accounting.ident is None and prepared.mechanism is None:
+    def happened(event: Event) -> None:
+        if isinstance(event, Committed) and accounting.ident is None and prepared.mechanism is None:
             accounting.start()
-        progress.happened(fact)
+        progress.happened(event)
 
     played: EngineResult = _launcher().play(prepared.study, on_fact=happened)
     if accounting.ident is not None:
@@ -122,7 +122,9 @@ def _account_for_plans(prepared: Prepared) -> None:
         for cluster, size in enumerate(prepared.sizes.tolist())
         if size >= max(2, terms.minimum_size)
     ]
-    promise.of_views(rosters, promise.of_clusters(rosters, config, len(terms.classes)), config, len(terms.classes))
+    round_guarantees.of_views(
+        rosters, round_guarantees.of_clusters(rosters, config, len(terms.classes)), config, len(terms.classes)
+    )
 
 
 def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
@@ -172,7 +174,9 @@ def _population(prepared: Prepared) -> RoundResult:
     rosters = []
     for cluster, size in enumerate(prepared.sizes.tolist()):
         if exchange == PERMUTE:
-            plan = promise.plan_for_permutation(size, terms.target_epsilon, terms.flip_probability, len(terms.classes))
+            plan = round_guarantees.plan_for_permutation(
+                size, terms.target_epsilon, terms.flip_probability, len(terms.classes)
+            )
         else:
             plan = plan_for(size, terms)
         rosters.append(CollectedRoster.of(cluster, plan))
@@ -249,13 +253,13 @@ class _PopulationFacts:
     taking_part: npt.NDArray[np.bool_]
 
     def __iter__(self) -> Iterator[Event]:
-        for fact in self.played.facts():
+        for event in self.played.facts():
             # The selected member is in the same cluster, so both ends of an answer take part or neither does.
-            assert isinstance(fact.peer, int)
-            if self.taking_part[fact.peer]:
-                yield fact
-            elif isinstance(fact, Ended):
-                yield Ended(peer=fact.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
+            assert isinstance(event.peer, int)
+            if self.taking_part[event.peer]:
+                yield event
+            elif isinstance(event, Ended):
+                yield Ended(peer=event.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
 
 
 Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]

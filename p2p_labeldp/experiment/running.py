@@ -16,9 +16,7 @@ from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Exchanged, Opened
-from p2p_labeldp.experiment import preparation as preparing
-from p2p_labeldp.experiment import run_round as playing
-from p2p_labeldp.experiment import training as learning
+from p2p_labeldp.experiment import preparation, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import Progress, Release, Silence
 from p2p_labeldp.results import saved_model, statement
@@ -101,15 +99,15 @@ def run(
             "given; the peers of a local run have no enrolments; remove the key, or use the learner command",
             field="policy.enrolment_key",
         )
-    prepared = preparing.prepare(
+    prepared = preparation.prepare(
         config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered
     )
     progress.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
-    played = playing.play(prepared, progress)
+    played = run_round.play(prepared, progress)
     progress.learning()
     trained = time.monotonic()
-    model = learning.fit(prepared, played.noisy)
-    accuracy = learning.accuracy_of(prepared, model)
+    model = training.fit(prepared, played.noisy)
+    accuracy = training.accuracy_of(prepared, model)
     accounting = time.monotonic()
     guarantees = guarantees_of(prepared, played.rosters, played.counted)
     ended = time.monotonic()
@@ -133,7 +131,7 @@ def run(
         unverified=not prepared.split.verified,
         reports=played.noisy.reports() if config.output.reports else None,
         notes=list(prepared.notes),
-        verdict=learning.judged(
+        verdict=training.judged(
             prepared, model, played.noisy, {one.id: one.flip_probability or 0.0 for one in guarantees["clusters"]}
         ),
     )
@@ -142,9 +140,9 @@ def run(
         facts=played.facts if seed is not None else _Shareable(played.facts),
         noisy=played.noisy,
         config=config,
-        basis=playing.basis_of(prepared, played),
+        basis=run_round.basis_of(prepared, played),
         model=model,
-        yardsticks=partial(learning.yardsticks, prepared),
+        yardsticks=partial(training.yardsticks, prepared),
         reading=prepared.reading,
     )
 
@@ -163,9 +161,9 @@ def accuracy(
     Raises:
         ConfigurationError: The configuration is invalid.
     """
-    prepared = preparing.prepare(config, engine="population", seed=seed, table=table)
-    noisy = playing.play(prepared, Silence()).noisy if release is None else playing.released(prepared, release)
-    return learning.accuracy_of(prepared, learning.fit(prepared, noisy)), prepared.sizes.tolist()
+    prepared = preparation.prepare(config, engine="population", seed=seed, table=table)
+    noisy = run_round.play(prepared, Silence()).noisy if release is None else run_round.released(prepared, release)
+    return training.accuracy_of(prepared, training.fit(prepared, noisy)), prepared.sizes.tolist()
 
 
 def versions() -> dict[str, str]:
@@ -186,8 +184,8 @@ class _Shareable:
 
     def __iter__(self) -> Iterator[Event]:
         learner: set[str] | None = None
-        for fact in self.facts:
-            if learner is None and isinstance(fact, Exchanged):  # the only event whose meaning depends on the learner
+        for event in self.facts:
+            if learner is None and isinstance(event, Exchanged):  # the only event whose meaning depends on the learner
                 learner = {other.id for other in self.facts if isinstance(other, Opened)}
-            if not tells_who_asked_whom(fact, learner or set()):
-                yield fact
+            if not tells_who_asked_whom(event, learner or set()):
+                yield event

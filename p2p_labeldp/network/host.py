@@ -237,13 +237,13 @@ class Host:
     def _carry_out(self, machine: StateMachine) -> None:
         for effect in machine.effects():
             match effect:
-                case Persist(fact):
+                case Persist(event):
                     if self._store is not None:
-                        self._store(fact)
-                    if (public := exported(fact)) is not None:
+                        self._store(event)
+                    if (public := exported(event)) is not None:
                         self._sink(public)
-                case Observed(fact):
-                    self._sink(fact)
+                case Observed(event):
+                    self._sink(event)
                 case Send():
                     task = asyncio.get_running_loop().create_task(self._carry(machine, effect))
                     self._tasks.add(task)

@@ -208,7 +208,7 @@ def _collector(terms: RoundParameters, setup: LearnerSetup, log: list[Event]) ->
     opened = manifests.open_manifest(envelope, keys=keys, learner=keys.peer_id)
     if log:
         _check_same(terms, opened.manifest)
-    elapsed = max(time.time() - opened.manifest.opened, 0.0, *(fact.at for fact in log))
+    elapsed = max(time.time() - opened.manifest.opened, 0.0, *(event.at for event in log))
     collector = collector_for(opened).restore(
         log, envelope=envelope, opened=opened, keys=keys, round_keys=Keys(secret), rng=random.SystemRandom()
     )
@@ -253,12 +253,12 @@ def check_proposal(proposal: Proposal, *, terms: RoundParameters, keys: Keys) ->
 
 def _opened(log: list[Event]) -> tuple[bytes, bytes | None]:
     """Returns the secret of the round's key and the manifest from the log. After the round, the secret is all zeros."""
-    for fact in log:
-        if isinstance(fact, Closed):
-            return bytes(SEED_BYTES), fact.manifest
-    for fact in log:
-        if isinstance(fact, OpenedWith):
-            return fact.round_secret, fact.manifest
+    for event in log:
+        if isinstance(event, Closed):
+            return bytes(SEED_BYTES), event.manifest
+    for event in log:
+        if isinstance(event, OpenedWith):
+            return event.round_secret, event.manifest
     return b"", None
 
 

@@ -134,9 +134,9 @@ async def operating(place: tuple[str, int] | None, sink: Sink) -> AsyncIterator[
         return
     operator = Operator()
 
-    def heard(fact: Event) -> None:
-        operator.metrics(fact)
-        sink(fact)
+    def heard(event: Event) -> None:
+        operator.metrics(event)
+        sink(event)
 
     await operator.start(*place)
     try:

@@ -11,7 +11,7 @@ from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.peer import restart as restoring
+from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.restart import Past
@@ -114,7 +114,7 @@ class PeerSetup:
         Raises:
             ConfigurationError: The peer had another example in that round.
         """
-        past = None if self.store is None else restoring.read(self.store.facts())
+        past = None if self.store is None else restart.read(self.store.facts())
         if past is None or not past.unfinished:
             return None
         if past.joined.label_id != self.example.label_id:
@@ -123,7 +123,7 @@ class PeerSetup:
 
     def _end_round(self, past: Past, end: Event) -> list[Event]:
         assert self.store is not None
-        return restoring.end(
+        return restart.end(
             past,
             end,
             example=self.example,

@@ -58,10 +58,10 @@ async def run_peers(
         opened: Set when the round is open. Without it, peers ask the learner again and again.
     """
     scout = Scout(opened)
-    learners = frozenset((party.learner.host, party.learner.port) for party in parties)
+    learners = frozenset((setup.learner.host, setup.learner.port) for setup in parties)
     keep = learners if len(parties) > 1 else frozenset()  # a single peer has too few requests to gain by it
     async with HttpClient(apart=learners, keep_alive=keep, tls=None if tls is None else tls.client) as client:
-        await asyncio.gather(*(_run_peer(party, client, sink, stopped, scout, watcher, tls) for party in parties))
+        await asyncio.gather(*(_run_peer(setup, client, sink, stopped, scout, watcher, tls) for setup in parties))
         sent = client.traffic
         sink(Traffic(peer=parties[0].name, messages=sent.messages_sent, bytes=sent.bytes_sent))
 
@@ -114,7 +114,7 @@ class Scout:
 
 
 async def _run_peer(
-    party: PeerSetup,
+    setup: PeerSetup,
     client: HttpClient,
     sink: Sink,
     stopped: asyncio.Event | None,
@@ -122,45 +122,45 @@ async def _run_peer(
     watcher: HostWatcher | None,
     tls: Tls | None,
 ) -> None:
-    assert isinstance(party.keys, Keys)  # the keys of in-memory networks give no security
-    store = party.store
-    host = Host(key=party.keys.signing_key, client=client, sink=sink, store=store)
+    assert isinstance(setup.keys, Keys)  # the keys of in-memory networks give no security
+    store = setup.store
+    host = Host(key=setup.keys.signing_key, client=client, sink=sink, store=store)
     try:
-        if _abandoned(party, store, sink):
+        if _abandoned(setup, store, sink):
             return
-        await host.listen(party.bind or party.host, party.port, tls=tls)
+        await host.listen(setup.bind or setup.host, setup.port, tls=tls)
         if watcher is not None:
             watcher.watch(host)
-        sink(Listening(peer=party.name))
-        end = await _take_part(party, host, client, stopped, scout, sink)
-        if end is not None and not _abandoned(party, store, sink):  # its unfinished round can be over by now
-            _store_and_publish(party.gives_up(*end), store, sink)
+        sink(Listening(peer=setup.name))
+        end = await _take_part(setup, host, client, stopped, scout, sink)
+        if end is not None and not _abandoned(setup, store, sink):  # its unfinished round can be over by now
+            _store_and_publish(setup.gives_up(*end), store, sink)
     except ConfigurationError:
         raise  # an error of the user, found before any round
     except (PrivacyError, OSError) as exc:  # a label whose release can't be recorded is not released
         _log.error("this peer can't store its state: %s", exc)
-        sink(Ended(peer=party.name, outcome=Outcome.FAILED, reason=Reason.CRASHED))
+        sink(Ended(peer=setup.name, outcome=Outcome.FAILED, reason=Reason.CRASHED))
     finally:
         await host.close()
         sent = host.server.traffic
-        sink(Traffic(peer=party.name, messages=sent.messages_sent, bytes=sent.bytes_sent))
+        sink(Traffic(peer=setup.name, messages=sent.messages_sent, bytes=sent.bytes_sent))
 
 
 async def _take_part(
-    party: PeerSetup, host: Host, client: HttpClient, stopped: asyncio.Event | None, scout: Scout, sink: Sink
+    setup: PeerSetup, host: Host, client: HttpClient, stopped: asyncio.Event | None, scout: Scout, sink: Sink
 ) -> tuple[Outcome, Reason | None] | None:
     """Runs the peer's round to its end. Returns the outcome if the peer does not get into a round, otherwise None."""
-    assert isinstance(party.keys, Keys)
-    patience = party.patience(time.time(), usual=PATIENCE_SECONDS)
-    key = party.keys.signing_key
-    waiting = scout.waits if party.store is not None else None  # peers of a local run do not log this
+    assert isinstance(setup.keys, Keys)
+    patience = setup.patience(time.time(), usual=PATIENCE_SECONDS)
+    key = setup.keys.signing_key
+    waiting = scout.waits if setup.store is not None else None  # peers of a local run do not log this
 
     async def ask() -> ManifestReply:
         until = time.monotonic() + patience
         async with scout:
             left = max(until - time.monotonic(), min(patience, FIRST_ANSWER_SECONDS))
             return await fetch_manifest(
-                client, key, party.learner, host=party.host, port=party.port, patience=left, waiting=waiting
+                client, key, setup.learner, host=setup.host, port=setup.port, patience=left, waiting=waiting
             )
 
     try:
@@ -168,11 +168,11 @@ async def _take_part(
         if reply is None:
             return Outcome.ABSTAINED, Reason.NOT_READY
         try:
-            opened = open_manifest(reply.manifest, keys=party.keys, learner=party.learner.peer_id)
+            opened = open_manifest(reply.manifest, keys=setup.keys, learner=setup.learner.peer_id)
         except ProtocolError as exc:  # the learner sent it: the response is signed
-            sink(Rejected(peer=party.name, about=f"policy: manifest: {getattr(exc, 'detail', '') or exc}"))
+            sink(Rejected(peer=setup.name, about=f"policy: manifest: {getattr(exc, 'detail', '') or exc}"))
             return Outcome.REFUSED, Reason.POLICY
-        peer = party.peer(opened)
+        peer = setup.peer(opened)
         host.start(peer, elapsed=scout.elapsed(reply, opened.manifest))
         if await _unless(stopped, _then_true(host.finished())) is None and peer.waits_for_its_receipt:
             with suppress(TimeoutError):
@@ -188,20 +188,20 @@ async def _take_part(
     return None
 
 
-def _abandoned(party: PeerSetup, store: Sink | None, sink: Sink) -> bool:
+def _abandoned(setup: PeerSetup, store: Sink | None, sink: Sink) -> bool:
     """Ends the round in which the peer crashed, if that round is over. Returns whether it did."""
-    left = party.left_behind(time.time())
+    left = setup.left_behind(time.time())
     if left:
-        _store_and_publish([*left, Ended(peer=party.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)], store, sink)
+        _store_and_publish([*left, Ended(peer=setup.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)], store, sink)
     return bool(left)
 
 
 def _store_and_publish(ends: Iterable[Event], store: Sink | None, sink: Sink) -> None:
     """Stores and publishes final events. They must be on disk first, or a restart could publish another outcome."""
-    for fact in ends:
+    for event in ends:
         if store is not None:
-            store(fact)
-        if (public := exported(fact)) is not None:
+            store(event)
+        if (public := exported(event)) is not None:
             sink(public)
 
 

@@ -36,7 +36,7 @@ import msgspec
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.network import durable_files
-from p2p_labeldp.protocol import stored_events as kept
+from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import (
@@ -204,7 +204,7 @@ class Store:
             ConfigurationError: The log can't be read.
         """
         try:
-            return [kept.decode(row[0]) for row in self._db.execute("SELECT fact FROM log ORDER BY n")]
+            return [stored_events.decode(row[0]) for row in self._db.execute("SELECT fact FROM log ORDER BY n")]
         except (msgspec.DecodeError, sqlite3.Error) as exc:
             raise ConfigurationError(f"{str(self.path)!r} can't be read: {exc}", field="--state") from exc
 
@@ -215,7 +215,7 @@ class Store:
             PrivacyError: The event is a second release of a label or update. Nothing is written.
             OSError: The file can't be written.
         """
-        if not isinstance(fact, kept.KINDS):
+        if not isinstance(fact, stored_events.KINDS):
             return
         try:
             with self._transaction():
@@ -230,19 +230,19 @@ class Store:
         except sqlite3.Error as exc:  # for example a full disk; a label that can't be recorded is not released
             raise OSError(f"{str(self.path)!r} can't be written: {exc}") from exc
 
-    def _release(self, fact: Flipped | Summed) -> None:
-        if self.ledger().enter(fact):
-            self._insert(fact)
+    def _release(self, event: Flipped | Summed) -> None:
+        if self.ledger().enter(event):
+            self._insert(event)
 
-    def _contribute(self, fact: ContributedAs) -> None:
+    def _contribute(self, event: ContributedAs) -> None:
         """Records a contribution. Only the last sealed one of a run is kept, because only it can be sent again."""
-        if UpdateLedger(self.contributions()).enter(fact):
-            self._db.execute("UPDATE contributions SET box = x'' WHERE run_id = ?", (fact.run_id,))
-            self._insert(fact)
+        if UpdateLedger(self.contributions()).enter(event):
+            self._db.execute("UPDATE contributions SET box = x'' WHERE run_id = ?", (event.run_id,))
+            self._insert(event)
 
-    def _append(self, fact: Event) -> None:
-        match fact:
-            case JoinedAs() if self._joined() != fact.round_id:
+    def _append(self, event: Event) -> None:
+        match event:
+            case JoinedAs() if self._joined() != event.round_id:
                 self._erase("")
             case OpenedWith() | RunOpened():
                 self._erase("")
@@ -251,14 +251,16 @@ class Store:
             case RunClosed():
                 self._erase("WHERE kind = 'RunOpened'")
             case EndedIn() | Abandoned():
-                if self._joined() != fact.round_id:
+                if self._joined() != event.round_id:
                     return  # the peer never joined this round, so it has released nothing and can try again
                 self._erase("WHERE kind != 'JoinedAs'")
             case Closed():
                 self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Replied', 'StepEnded')")
             case _:
                 pass
-        self._db.execute("INSERT INTO log (kind, fact) VALUES (?, ?)", (type(fact).__name__, kept.encode(fact)))
+        self._db.execute(
+            "INSERT INTO log (kind, fact) VALUES (?, ?)", (type(event).__name__, stored_events.encode(event))
+        )
 
     def _erase(self, where: str) -> None:
         self._db.execute(f"DELETE FROM log {where}")  # noqa: S608  constants
@@ -268,9 +270,9 @@ class Store:
         row = self._db.execute("SELECT fact FROM log WHERE kind = 'JoinedAs' ORDER BY n DESC LIMIT 1").fetchone()
         if row is None:
             return None
-        fact = kept.decode(row[0])
-        assert isinstance(fact, JoinedAs)
-        return fact.round_id
+        event = stored_events.decode(row[0])
+        assert isinstance(event, JoinedAs)
+        return event.round_id
 
     def forget(self) -> None:
         """Erases the log. Call it when the results of the round are saved elsewhere. The ledger stays."""
@@ -315,7 +317,7 @@ def read_receipt(path: Path) -> KeptReceipt:
             raise ConfigurationError(f"{str(path)!r} is not a state file", field=field)
         [peer_id] = db.execute("SELECT peer_id FROM owner").fetchone()
         rows = db.execute("SELECT fact FROM log WHERE kind = 'EndedIn' ORDER BY n DESC LIMIT 1").fetchall()
-        ended = kept.decode(rows[0][0]) if rows else None
+        ended = stored_events.decode(rows[0][0]) if rows else None
         if not isinstance(ended, EndedIn) or not ended.receipt:
             why = "the peer has not finished a round"
             if isinstance(ended, EndedIn):

@@ -12,11 +12,10 @@ from functools import partial
 from typing import Protocol
 
 from p2p_labeldp.engines.fault_simulation.faults import AnyFault, Duplication, Latency, Loss, Partition, Reordering
-from p2p_labeldp.engines.virtual import DEFAULT_LATENCY, VirtualNetwork
+from p2p_labeldp.engines.virtual import DEFAULT_LATENCY, VirtualNetwork, VirtualParty
 from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist, Send
-from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Message
 
 MAX_LATENCY = 60.0  # seconds, longer than every timeout; a Pareto distribution has no maximum
@@ -55,7 +54,7 @@ class _Process:
     __slots__ = ("address", "blocked_until", "disk_seconds", "draining", "machine", "skew", "store", "timer", "waiting")
 
     def __init__(
-        self, machine: StateMachine, address: Address, store: Callable[[Event], None], skew: float, disk_seconds: float
+        self, machine: VirtualParty, address: Address, store: Callable[[Event], None], skew: float, disk_seconds: float
     ) -> None:
         self.machine = machine
         self.address = address
@@ -102,7 +101,7 @@ class FaultyNetwork(VirtualNetwork):
 
     def begin(
         self,
-        machine: StateMachine,
+        machine: VirtualParty,
         address: Address,
         *,
         store: Callable[[Event], None],

@@ -27,7 +27,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from p2p_labeldp.engines.fault_simulation.faults import LEARNER, STRANGER, Lie
-from p2p_labeldp.protocol import report as reports
+from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.gossip.ready_records import KIND as READY
@@ -132,8 +132,8 @@ class _MaliciousPeer:
         features = (self.rng.random(),) * self.play.cast.opened.clustering.dimension
         sealed = self.keys.seal(
             manifest.round_key,
-            msgspec.msgpack.encode(reports.ReportContent(features, box)),
-            info=reports.report_info(place, roster.digest, self.keys.peer_id),
+            msgspec.msgpack.encode(report.ReportContent(features, box)),
+            info=report.report_info(place, roster.digest, self.keys.peer_id),
         )
         self._send(self.play.cast.learner.peer_id, Report(place, roster.digest, sealed))
 
@@ -245,7 +245,7 @@ def _false_receipts(run: ScenarioRun, message: AnyMessage, sender: bytes, reply:
     if not isinstance(message, Report):
         return reply
     other = msgspec.structs.replace(message, sealed=message.sealed + b"\0")
-    return Receipt(reports.sign_receipt(other, sender, keys=run.cast.learner_keys))
+    return Receipt(report.sign_receipt(other, sender, keys=run.cast.learner_keys))
 
 
 def _altered(run: ScenarioRun, reply: Message | None, **changes: object) -> Message | None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from p2p_labeldp.engines import phase_lengths as pace
+from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 
@@ -53,5 +53,5 @@ def of(limits: MachineLimits) -> Capacity:
         peers=peers,
         bound_by=bound_by,
         by=by,
-        round_seconds=pace.phases(peers=peers, engine="processes", cores=limits.cores).total,
+        round_seconds=phase_lengths.phases(peers=peers, engine="processes", cores=limits.cores).total,
     )

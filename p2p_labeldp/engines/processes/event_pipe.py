@@ -13,7 +13,7 @@ import os
 import select
 from collections.abc import Iterable, Iterator
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.events import Event, Exchanged, Met
 
 WAIT_SECONDS = 0.1  # longest delay of a delayed event
@@ -39,7 +39,7 @@ class EventPipe:
         self._timer: asyncio.TimerHandle | None = None
 
     def __call__(self, fact: Event) -> None:
-        line = facts.encode(fact) + b"\n"
+        line = events.encode(fact) + b"\n"
         if len(line) > select.PIPE_BUF:
             self.flush()
             for piece in _pieces(line[:-1]):
@@ -79,10 +79,10 @@ def told(lines: Iterable[bytes]) -> Iterator[Event]:
     begun: dict[bytes, bytes] = {}
     for line in lines:
         if not line[:1].isdigit():
-            yield facts.decode(line)
+            yield events.decode(line)
             continue
         writer = line[: len(line) - len(line.lstrip(b"0123456789"))]
         kind, piece = line[len(writer) : len(writer) + 1], line[len(writer) + 1 : -1]
         begun[writer] = piece if kind == FIRST else begun[writer] + piece
         if kind == LAST:
-            yield facts.decode(begun.pop(writer))
+            yield events.decode(begun.pop(writer))

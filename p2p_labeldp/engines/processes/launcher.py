@@ -13,13 +13,12 @@ import time
 
 import msgspec
 
-from p2p_labeldp import events as facts
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.interface import EngineResult, LocalRound, PeerSpec, coins_of, draw_secrets, peer_specs
-from p2p_labeldp.engines.processes import loopback_addresses as addresses
+from p2p_labeldp.engines.processes import loopback_addresses
 from p2p_labeldp.engines.processes.expected_rosters import expected_rosters
 from p2p_labeldp.engines.processes.supervisor import OnFact, conduct, handed_over
-from p2p_labeldp.events import Ended, Event
+from p2p_labeldp.events import Committed, Ended, Event, Ready, Reported, SumEnded
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_outcome import Collected
 
@@ -29,7 +28,7 @@ JOIN_PATIENCE = 3.0  # joining ends when all are there; the last moment is so mu
 OVERTIME_SECONDS = 60.0  # after the last deadline, until the launcher stops silent peers
 
 
-def play(study: LocalRound, *, on_fact: OnFact = lambda _fact: None) -> EngineResult:
+def play(study: LocalRound, *, on_fact: OnFact = lambda _event: None) -> EngineResult:
     """Runs one round with real processes.
 
     Args:
@@ -40,7 +39,7 @@ def play(study: LocalRound, *, on_fact: OnFact = lambda _fact: None) -> EngineRe
         TransportError: The learner or the zygote did not start, or crashed.
     """
     began = time.monotonic()
-    block = addresses.claim(len(study) + 1)
+    block = loopback_addresses.claim(len(study) + 1)
     heard = conduct(
         learner="engines.processes.learner",
         zygote="engines.processes.zygote",
@@ -76,7 +75,7 @@ def _order(study: LocalRound, waited: float) -> tuple[bytes, float]:
     return msgspec.msgpack.encode((terms, expected_rosters(study))), terms.deadlines.report + OVERTIME_SECONDS
 
 
-def _specs(study: LocalRound, block: addresses.Block, learner: Address) -> list[PeerSpec]:
+def _specs(study: LocalRound, block: loopback_addresses.Block, learner: Address) -> list[PeerSpec]:
     drawn = draw_secrets(study)
     ids = [Keys(coins_of(study.seed, i, secret).identity()).peer_id for i, secret in enumerate(drawn)]
     places = [block.address(i + 1) for i in range(len(study))]
@@ -85,12 +84,12 @@ def _specs(study: LocalRound, block: addresses.Block, learner: Address) -> list[
 
 def _phases(events: list[Event]) -> dict[str, float]:
     """Returns the actual length of each phase, from the events of the peers."""
-    marks = {"join": facts.Committed, "exchange": facts.Ready, "closing": facts.Reported, "report": Ended}
-    if any(isinstance(fact, facts.SumEnded) for fact in events):
-        marks = {"join": facts.Committed, "mask": facts.Reported, "unmask": Ended}
+    marks = {"join": Committed, "exchange": Ready, "closing": Reported, "report": Ended}
+    if any(isinstance(event, SumEnded) for event in events):
+        marks = {"join": Committed, "mask": Reported, "unmask": Ended}
     seconds, before = {}, 0.0
     for name, kind in marks.items():
-        last = max((fact.at for fact in events if isinstance(fact, kind)), default=before)
+        last = max((event.at for event in events if isinstance(event, kind)), default=before)
         seconds[name] = max(last - before, 0.0)
         before = max(before, last)
     return seconds

@@ -18,10 +18,10 @@ import msgspec
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.processes import parent_death as lifeline
+from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.engines.processes.event_pipe import EventPipe
 from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters
-from p2p_labeldp.network import event_loop as loops
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.learner import LearnerSetup, run_learner
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.round_outcome import Collected
@@ -33,8 +33,8 @@ MANY = 1000  # has no effect any more
 def main() -> int:
     """Runs the learner process."""
     parent, facts_fd = int(sys.argv[1]), int(sys.argv[2])
-    lifeline.tie(parent)
-    lifeline.raise_descriptor_limit()
+    parent_death.tie(parent)
+    parent_death.raise_descriptor_limit()
     host, port = sys.argv[3], int(sys.argv[4])
     pipe = EventPipe(facts_fd)
 
@@ -45,7 +45,7 @@ def main() -> int:
         setup = LearnerSetup(keys=Keys(identity), host=host, port=port, sink=pipe, announce=print_address)
         return msgspec.structs.replace(await run_learner(_read_terms, setup, stopped), identity=identity)
 
-    outcome = loops.run(run())
+    outcome = event_loop.run(run())
     pipe.flush()
     sys.stdout.buffer.write(msgspec.msgpack.encode(outcome))
     sys.stdout.buffer.flush()

@@ -18,8 +18,7 @@ import sys
 
 import msgspec
 
-from p2p_labeldp import events as facts
-from p2p_labeldp import randomness
+from p2p_labeldp import events, randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.interface import PeerSpec, of_study
 from p2p_labeldp.engines.processes.learner import print_address
@@ -68,8 +67,8 @@ async def _peer(spec: PeerSpec) -> None:
     await run_peers([of_study(spec, keys, bind=EVERYWHERE)], _say, stopped=stopped)
 
 
-def _say(fact: Event) -> None:
-    sys.stdout.buffer.write(facts.encode(fact) + b"\n")
+def _say(event: Event) -> None:
+    sys.stdout.buffer.write(events.encode(event) + b"\n")
     sys.stdout.buffer.flush()
 
 

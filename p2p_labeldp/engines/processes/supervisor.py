@@ -20,8 +20,7 @@ from typing import IO, TypeVar
 
 import msgspec
 
-from p2p_labeldp.engines.processes import loopback_addresses as addresses
-from p2p_labeldp.engines.processes import parent_death as lifeline
+from p2p_labeldp.engines.processes import loopback_addresses, parent_death
 from p2p_labeldp.engines.processes.event_pipe import told
 from p2p_labeldp.engines.processes.round_start import END_SECONDS, Opening, Order
 from p2p_labeldp.engines.processes.zygote import PREPARATION, send_batch
@@ -58,7 +57,7 @@ def conduct(
     *,
     learner: str,
     zygote: str,
-    block: addresses.Block,
+    block: loopback_addresses.Block,
     peers: int,
     order: Order,
     specs: Callable[[Address], Sequence[msgspec.Struct]],
@@ -82,7 +81,7 @@ def conduct(
     Raises:
         TransportError: The learner or the zygote did not start, or crashed.
     """
-    lifeline.raise_descriptor_limit()
+    parent_death.raise_descriptor_limit()
     read_fd, write_fd = os.pipe()
     _widen(write_fd)
     processes: list[subprocess.Popen[bytes]] = []
@@ -115,11 +114,11 @@ def conduct(
             handed_over = _Reader(learning.stdout, then=opening.without_learner)
             events: list[Event] = []
             running = peers
-            for fact in told(incoming):  # ends when all processes that can write to the pipe have ended
-                events.append(fact)
-                opening.hear(fact)
-                on_fact(fact)
-                if isinstance(fact, Ended):
+            for event in told(incoming):  # ends when all processes that can write to the pipe have ended
+                events.append(event)
+                opening.hear(event)
+                on_fact(event)
+                if isinstance(event, Ended):
                     running -= 1
                     if running == 0:  # each peer still answers the others
                         os.killpg(forking.pid, signal.SIGTERM)
@@ -135,15 +134,15 @@ def conduct(
                 if pipe is not None:
                     pipe.close()
         block.claim.close()
-    ended = {fact.peer for fact in events if isinstance(fact, Ended)}
+    ended = {event.peer for event in events if isinstance(event, Ended)}
     events += [Ended(peer=i, outcome=Outcome.FAILED, reason=Reason.CRASHED) for i in range(peers) if i not in ended]
-    traffic = [fact for fact in events if isinstance(fact, Traffic)]
+    traffic = [event for event in events if isinstance(event, Traffic)]
     return ProcessOutput(
         facts=events,
         handed_over=data,
         opened=opening.at,
-        messages=sum(fact.messages for fact in traffic),
-        bytes=sum(fact.bytes for fact in traffic),
+        messages=sum(event.messages for event in traffic),
+        bytes=sum(event.bytes for event in traffic),
     )
 
 

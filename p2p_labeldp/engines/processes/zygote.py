@@ -31,10 +31,10 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import LocalRound, PeerSpec, of_study
-from p2p_labeldp.engines.processes import parent_death as lifeline
+from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.engines.processes.event_pipe import EventPipe
 from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters
-from p2p_labeldp.network import event_loop as loops
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -68,8 +68,8 @@ def fork_batches(warm: Callable[[], None], run_batch: RunBatch) -> int:
         run_batch: Called in each child.
     """
     parent, facts_fd, batches_fd = map(int, sys.argv[1:4])
-    lifeline.tie(parent)
-    lifeline.raise_descriptor_limit()
+    parent_death.tie(parent)
+    parent_death.raise_descriptor_limit()
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     signal.signal(signal.SIGTERM, signal.SIG_IGN)  # it is for the peers, when all have their outcomes
     me = os.getpid()
@@ -138,7 +138,7 @@ def warm_up() -> None:
     for i in range(WARM_ROUNDS):
         keys.open(keys.seal(keys.sealing_public, b"warm", info=b"up"), info=b"up")
         keys.verify("warm", keys.sign("warm", i.to_bytes(1, "big")))
-    loops.run(talk_to_oneself(keys))
+    event_loop.run(talk_to_oneself(keys))
 
 
 async def talk_to_oneself(keys: Keys) -> None:
@@ -165,7 +165,7 @@ def _child(zygote: int, facts_fd: int, batches_fd: int, batch_fd: int, run_batch
     """Runs a batch of peers in the forked process, and exits."""
     status = 1
     try:
-        lifeline.tie(zygote)
+        parent_death.tie(zygote)
         os.close(batches_fd)
         os.nice(NICENESS)
         with os.fdopen(batch_fd, "rb") as batch:
@@ -182,7 +182,7 @@ def _child(zygote: int, facts_fd: int, batches_fd: int, batch_fd: int, run_batch
 
 def _run_batch(data: bytes, sink: Sink) -> None:
     specs = _decoder.decode(data)
-    loops.run(_run(specs, sink))
+    event_loop.run(_run(specs, sink))
 
 
 def _party(spec: PeerSpec) -> PeerSetup:

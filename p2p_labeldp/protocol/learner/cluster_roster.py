@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from p2p_labeldp.accounting.planning import RosterPlan
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.events import Event, Listed, Name, Signed
-from p2p_labeldp.protocol import roster as rosters
+from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.stored_events import SignedRoster
 
 
@@ -26,7 +26,7 @@ class ClusterRoster:
     @classmethod
     def of(cls, signed: SignedRoster, *, keys: KeyRing) -> ClusterRoster:
         """Restores a roster that the learner stored."""
-        opened = rosters.reopen(signed.envelope, keys=keys)
+        opened = roster.reopen(signed.envelope, keys=keys)
         terms = opened.roster
         plan = RosterPlan(
             size=len(opened.members),

@@ -27,7 +27,7 @@ from typing import Any
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Name, Opened, Rejected
-from p2p_labeldp.protocol import report as reports
+from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
@@ -162,8 +162,8 @@ class Collector(StateMachine):
         d = self._deadlines
         if not self._log:
             self.observe(self._opening(now))
-        for fact in self._log:
-            self._recall(fact)
+        for event in self._log:
+            self._recall(event)
         if self._log and isinstance(last := self._log[-1], Rostered):  # it may have crashed before it published them
             self._tell(last.at)
         if self.over:
@@ -183,31 +183,31 @@ class Collector(StateMachine):
         ends = (d.join, d.exchange, d.closing, d.report)
         return Opened(peer=self.name, at=at, id=self._keys.peer_id.hex()[:SHORT_ID], deadlines=ends)
 
-    def _recall(self, fact: Event) -> None:
-        match fact:
+    def _recall(self, event: Event) -> None:
+        match event:
             case Heard():
-                self._gathering.recall(fact)
+                self._gathering.recall(event)
             case Rostered():
-                for signed in fact.rosters:
+                for signed in event.rosters:
                     self._enter(signed)
                 self._go("rosters signed")
                 self._gathering.end()
             case TimedBy():
-                ends = open_timetable(fact.timetable, keys=self._keys, opened=self.opened)
+                ends = open_timetable(event.timetable, keys=self._keys, opened=self.opened)
                 self.accepts_from = ends.exchange
             case AcceptedFrom():
-                self.reports[fact.reporter] = AcceptedReport(
-                    peer=fact.peer,
-                    reporter=fact.reporter,
-                    ordinal=fact.ordinal,
-                    cluster=fact.cluster,
-                    features=fact.features,
-                    label=fact.label,
+                self.reports[event.reporter] = AcceptedReport(
+                    peer=event.peer,
+                    reporter=event.reporter,
+                    ordinal=event.ordinal,
+                    cluster=event.cluster,
+                    features=event.features,
+                    label=event.label,
                 )
-                self._receipts[fact.reporter] = (fact.report, Receipt(fact.receipt))
+                self._receipts[event.reporter] = (event.report, Receipt(event.receipt))
                 self._go("closing deadline")
             case Closed():
-                self._closed(fact.at)
+                self._closed(event.at)
             case _:
                 pass
 
@@ -286,8 +286,8 @@ class Collector(StateMachine):
     def _tell(self, at: float) -> None:
         """Publishes the events about all rosters, which were signed at ``at``. A restart can publish the same again."""
         for roster in self.rosters.values():
-            for fact in self._about(roster, at):
-                self.observe(fact)
+            for event in self._about(roster, at):
+                self.observe(event)
 
     def _about(self, roster: ClusterRoster, at: float) -> Iterator[Event]:
         return roster.facts(by=self.name, at=at, name_of=self.name_of)
@@ -298,13 +298,13 @@ class Collector(StateMachine):
         known = list(log)
         if known:
             yield self._opening(0.0)
-        for fact in known:
-            match fact:
+        for event in known:
+            match event:
                 case Rostered():
-                    for signed in fact.rosters:
-                        yield from self._about(self.rosters[signed.cluster], fact.at)
+                    for signed in event.rosters:
+                        yield from self._about(self.rosters[signed.cluster], event.at)
                 case AcceptedFrom():
-                    yield from filter(None, [exported(fact)])
+                    yield from filter(None, [exported(event)])
                 case _:
                     pass
 
@@ -338,7 +338,7 @@ class Collector(StateMachine):
             return Refusal("another_round")
         if sender in self._receipts:
             digest, receipt = self._receipts[sender]
-            return receipt if digest == reports.digest(message) else Refusal("second_report")
+            return receipt if digest == report.digest(message) else Refusal("second_report")
         if self.state is not CollectorState.ACCEPTING:
             return Refusal("too_late") if self.state is CollectorState.ENDED else Refusal("not_yet", retry=True)
         cluster = self._cluster_of.get(sender)
@@ -348,7 +348,7 @@ class Collector(StateMachine):
             return Refusal("roster_mismatch")
         assert self._round_keys is not None  # dropped only at the end of the round
         try:
-            content = reports.open_report(
+            content = report.open_report(
                 message,
                 sender,
                 keys=self._round_keys,
@@ -365,7 +365,7 @@ class Collector(StateMachine):
     def _accept(self, message: Report, content: AcceptedReport, *, sender: bytes, cluster: int, now: float) -> Receipt:
         ordinal, name = self._ordinals[sender], self.name_of(sender)
         self.reports[sender] = replace(content, peer=name, ordinal=ordinal, cluster=cluster, reporter=sender)
-        digest, receipt = reports.digest(message), Receipt(reports.sign_receipt(message, sender, keys=self._keys))
+        digest, receipt = report.digest(message), Receipt(report.sign_receipt(message, sender, keys=self._keys))
         self._receipts[sender] = (digest, receipt)
         self.persist(
             AcceptedFrom(

@@ -13,7 +13,7 @@ from collections.abc import Callable
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Rejected
-from p2p_labeldp.protocol import roster as rosters
+from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
@@ -225,5 +225,5 @@ class PeerDiscovery:
             size = len(self._census.members(cluster))
             if self._quiet.get(cluster, 0) and size not in self._planned and size >= terms.minimum_size:
                 self._planned.add(size)
-                rosters.plan_for(size, terms)
+                roster.plan_for(size, terms)
                 return

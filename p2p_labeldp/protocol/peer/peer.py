@@ -35,8 +35,7 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer import early_phases, probes
-from p2p_labeldp.protocol.peer import restart as restoring
+from p2p_labeldp.protocol.peer import early_phases, probes, restart
 from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
@@ -200,7 +199,7 @@ class Peer(Participant):
             facts: Its log, the oldest event first.
             brought: Arguments of the constructor.
         """
-        return cls(past=restoring.read(facts), **brought)
+        return cls(past=restart.read(facts), **brought)
 
     def start(self, now: float) -> None:
         """Joins or resumes the round, ``now`` seconds after its opening.
@@ -386,7 +385,7 @@ class Peer(Participant):
     # -- after a restart -------------------------------------------------------------------------------------------
 
     def _abandon(self, past: Past) -> None:
-        left = restoring.end(
+        left = restart.end(
             past,
             Abandoned(peer=self.name, round_id=past.joined.round_id),
             example=self.example,
@@ -395,8 +394,8 @@ class Peer(Participant):
             randomness=self.randomness,
             ledger=self.ledger,
         )
-        for fact in left:
-            self.persist(fact)
+        for event in left:
+            self.persist(event)
 
     def _resume(self, past: Past, now: float) -> None:
         """Resumes a round as ``restart`` explains. Timers of deadlines that have passed are not set."""

@@ -107,40 +107,40 @@ class Past:
 def read(facts: Iterable[Event]) -> Past | None:
     """Returns the last round in a peer's log, or None."""
     past: Past | None = None
-    for fact in facts:
-        if isinstance(fact, JoinedAs) and (past is None or past.joined.round_id != fact.round_id):
-            past = Past(joined=fact)
+    for event in facts:
+        if isinstance(event, JoinedAs) and (past is None or past.joined.round_id != event.round_id):
+            past = Past(joined=event)
         elif past is not None:
-            _add(past, fact)
+            _add(past, event)
     return past
 
 
-def _add(past: Past, fact: Event) -> None:
-    match fact:
+def _add(past: Past, event: Event) -> None:
+    match event:
         case JoinedAs():
-            past.joined = fact  # the same round, from another address
+            past.joined = event  # the same round, from another address
         case GatheredThese():
-            past.gathered = fact
+            past.gathered = event
         case CommittedTo():
-            past.committed = fact
+            past.committed = event
         case TimedBy():
-            past.timed = fact
+            past.timed = event
         case AskedFor():
-            past.asked = fact
+            past.asked = event
         case AnsweredWith():
-            past.answers.append(fact)
+            past.answers.append(event)
         case HeldBox():
-            past.held = fact
+            past.held = event
         case Ready():
-            past.ready = fact
+            past.ready = event
         case TookList():
-            past.lists.append(fact)
+            past.lists.append(event)
         case Cleared():
-            past.cleared = fact
+            past.cleared = event
         case ReportedAs():
-            past.reported = fact
-        case EndedIn() | Abandoned() if fact.round_id == past.joined.round_id:
-            past.ended = fact
+            past.reported = event
+        case EndedIn() | Abandoned() if event.round_id == past.joined.round_id:
+            past.ended = event
         case _:
             pass
 

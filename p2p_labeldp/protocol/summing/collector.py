@@ -81,25 +81,25 @@ class SumCollector(Collector):
         """Returns the public events before the last restart, those of the sums included."""
         known = list(log)
         yield from super().retell(known)
-        yield from (fact for fact in known if isinstance(fact, Counted | SumEnded))
+        yield from (event for event in known if isinstance(event, Counted | SumEnded))
 
-    def _recall(self, fact: Event) -> None:
-        super()._recall(fact)
-        match fact:
+    def _recall(self, event: Event) -> None:
+        super()._recall(event)
+        match event:
             case Heard():
-                self._addresses |= {address[0]: Address(*address) for address in fact.addresses}
+                self._addresses |= {address[0]: Address(*address) for address in event.addresses}
             case Replied() | StepEnded():
-                self._sums[fact.group].recall(fact)
+                self._sums[event.group].recall(event)
             case Counted():
-                self.counted[fact.cluster] = fact
+                self.counted[event.cluster] = event
             case SumEnded():
-                self.ended[fact.group] = fact
-                self._sums.pop(fact.group, None)
-                self._untold += self.rosters[fact.group].members
+                self.ended[event.group] = event
+                self._sums.pop(event.group, None)
+                self._untold += self.rosters[event.group].members
 
-    def _keep(self, fact: Event) -> None:
-        self.persist(fact)
-        self._recall(fact)
+    def _keep(self, event: Event) -> None:
+        self.persist(event)
+        self._recall(event)
 
     def _closed(self, at: float) -> None:
         super()._closed(at)
