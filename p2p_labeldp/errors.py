@@ -10,7 +10,7 @@ LabelDPError
   ProtocolError
     LocalProtocolError         this side used a state machine wrongly
     RemoteProtocolError        the other side broke a rule
-      MalformedMessage           bytes that are no message, or too many bytes
+      MalformedMessage           an invalid or oversized message
       AuthenticationFailed       invalid signature, key or recipient
       ReplayedMessage            a nonce that was used before
       RosterMismatch             a message about another roster
@@ -68,11 +68,11 @@ class PrivacyError(LabelDPError):
 
 
 class BudgetExhausted(PrivacyError):
-    """A ledger has nothing left to spend."""
+    """The privacy budget is spent."""
 
 
 class LabelAlreadyReleased(PrivacyError):
-    """The label has left its peer once; it does not leave again."""
+    """The label was released before, and a label is released only once."""
 
 
 class ClusterTooSmall(PrivacyError):
@@ -80,7 +80,7 @@ class ClusterTooSmall(PrivacyError):
 
 
 class UnsupportedComposition(PrivacyError):
-    """No accountant here knows this combination of releases."""
+    """No accountant covers this combination of releases."""
 
 
 class ProtocolError(LabelDPError):
@@ -96,7 +96,7 @@ class RemoteProtocolError(ProtocolError):
 
 
 class MalformedMessage(RemoteProtocolError):
-    """Bytes that decode to no message of the protocol, or more bytes than a message may have."""
+    """The bytes are not a valid protocol message, or exceed its size limit."""
 
 
 class AuthenticationFailed(RemoteProtocolError):
@@ -112,23 +112,23 @@ class AuthenticationFailed(RemoteProtocolError):
 
 
 class ReplayedMessage(RemoteProtocolError):
-    """A nonce seen before within its validity."""
+    """The message repeats a nonce that has not expired yet."""
 
 
 class RosterMismatch(RemoteProtocolError):
-    """A message of another roster than the one accepted."""
+    """The message refers to a roster other than the accepted one."""
 
 
 class TransportError(LabelDPError):
-    """Bytes did not arrive; trying again may help."""
+    """A message was not delivered. A retry can succeed."""
 
 
 class PeerUnreachable(TransportError):
-    """No connection, or a connection that ended before an answer."""
+    """The connection could not be opened, or closed before the answer arrived."""
 
 
 class DeadlineExceeded(TransportError):
-    """No answer in time."""
+    """The answer did not arrive before the deadline."""
 
 
 def check_number(

@@ -192,7 +192,10 @@ class Accepted(Event, frozen=True, tag=True):
 
 
 class Counted(Event, frozen=True, tag=True):
-    """The learner got the noisy count of each class in a cluster of which ``members`` were summed."""
+    """The learner received the noisy count of each class in a cluster.
+
+    ``members`` is the number of members in the sum.
+    """
 
     cluster: int
     members: int
@@ -244,8 +247,9 @@ class Averaged(Event, frozen=True, tag=True):
 
 
 class Exchanged(Event, frozen=True, tag=True):
-    """The peer sent a request to the party ``to`` (first digits of its id) at ``at``, and it ended later, with or
-    without a reply.
+    """The peer sent a request at time ``at`` to the party whose id starts with ``to``.
+
+    The event is recorded when the request ends, with or without a reply.
 
     ``sent`` and ``received`` are the sizes of the two bodies in bytes; ``received`` is 0 without a reply. ``about`` is
     the kind of request. Requests for the manifest are not recorded, because they come before the round.
@@ -306,7 +310,7 @@ def decode(line: bytes) -> AnyFact:
     """Parses a line that ``encode`` wrote.
 
     Raises:
-        ConfigurationError: The line is no event.
+        ConfigurationError: The line is not a valid event.
     """
     try:
         return _decoder.decode(line)

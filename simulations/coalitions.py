@@ -129,13 +129,13 @@ def play(size: int, flip: float, rounds: int, *, victim: int, number: int) -> Se
 
 
 def cells(size: int, flip: float, rounds: int, number: int) -> list[Cell]:
-    """Yields a row for each coalition. All use the same rounds."""
+    """Returns a row for each coalition. All use the same rounds."""
     seen = [play(size, flip, rounds, victim=bit, number=2 * number + bit) for bit in (0, 1)]
     return [cell(size, flip, mates, seen) for mates in MATES]
 
 
 def cell(size: int, flip: float, mates: int, seen: Sequence[Seen]) -> Cell:
-    """Returns one row."""
+    """Returns the table row for one cluster size, flip probability and number of colluders."""
     delta, rounds = 1 / size**2, seen[0].flipped.size
     told = [int(((part.first_asker <= mates) & (part.flipped == 0)).sum()) for part in seen]
     asked = [int((part.first_asker <= mates).sum()) for part in seen]
@@ -191,7 +191,7 @@ def draw(table: Sequence[Cell], study: Study) -> None:
                     x, [cell.epsilon_without_logs for cell in chosen], "x:", color="black",
                     label=r"$\varepsilon$ at $1/s^2$, without",
                 )  # fmt: skip
-                axis.plot(  # without a colluding member, nobody passes a label on
+                axis.plot(  # without a colluder there is nothing to measure
                     x[1:], [cell.epsilon_lower for cell in chosen[1:]], "^", color="tab:red", mfc="white",
                     label=r"measured at $1/s^2$",
                 )  # fmt: skip

@@ -90,7 +90,7 @@ class World:
 
     @property
     def cell_margins(self) -> Reals:
-        """g of each cell, shape (C, 4)."""
+        """Margin g = 2 P(Y = 1) - 1 of each cell, shape (C, 4)."""
         g = np.repeat(np.array(self.margins)[:, None], CELLS, axis=1)
         if self.minority:
             g[:, -1] *= -1

@@ -5,8 +5,9 @@ releases labels, L-BFGS trains on them, from weights of 0 until no entry of the 
 most ``MOST_ITERATIONS`` iterations. It uses the corrected loss if the mechanism has a correction. The two kinds of
 DP-SGD train the model themselves.
 
-Every mechanism has ``BUDGET`` points of its box to choose from, for each data set and epsilon. They form an additive
-lattice: with one parameter it has that many values, and with four parameters as many points, spread over the box.
+A *box* gives the range of each hyper-parameter. Every mechanism has ``Plan.budget`` points of its box to choose from,
+for each data set and epsilon. They form an additive lattice: with one parameter it has that many values, and with four
+parameters as many points, spread over the box.
 """
 
 from __future__ import annotations
@@ -88,9 +89,8 @@ BOXES: dict[str, dict[str, Span | OneOf]] = {
     "dp_sgd": {
         "l2": L2,
         "clip": Span(low=0.1, high=2.0),
-        "stride": Span(
-            low=0.5, high=20.0
-        ),  # learning rate times clipping norm: how far one row can move the weights, times n q
+        # Learning rate times clipping norm: how far one row can move the weights, times n q.
+        "stride": Span(low=0.5, high=20.0),
         "batches": OneOf(count=len(BATCHES)),
     },
     "iteration": {
@@ -137,8 +137,10 @@ class Cell:
 
 
 def candidates(curve: str, budget: int) -> list[tuple[tuple[str, float], ...]]:
-    """Returns the points of the box: from the middle, multiples of powers of 1/phi, modulo 1, with phi^(d+1) = phi +
-    1."""
+    """Returns ``budget`` combinations of hyper-parameters, spread evenly over the curve's box.
+
+    Coordinate j of point i is (1/2 + i / phi^j) mod 1, where phi^(d+1) = phi + 1 and j = 1..d.
+    """
     box = BOXES[curve]
     phi = 2.0
     for _ in range(60):
@@ -280,7 +282,7 @@ _PLAYS: dict[str, Callable[[Cell, Rows, Chosen], Value]] = {
 
 
 def training_rows(cell: Cell) -> int:
-    """Returns n of the curves. The choice uses the deltas that follow from it, too."""
+    """Returns the number n of training rows of the curves. Tuning uses the same delta, 1/n."""
     return len(data.rows(cell.dataset, data.CURVES, cell.directory).labels)
 
 
@@ -310,7 +312,7 @@ class NoiseCell:
 
     @property
     def key(self) -> str:
-        """Name of the account."""
+        """Key under which the result is saved."""
         return "noise " + _number(self.epsilon, self.delta, self.sampling_probability, self.steps)
 
 
@@ -329,7 +331,7 @@ class FlipCell:
 
     @property
     def key(self) -> str:
-        """Name of the account."""
+        """Key under which the result is saved."""
         return f"flips {_number(self.epsilon, self.num_classes)} {hash_of(self.sizes)}"
 
 
@@ -366,7 +368,7 @@ def flips(cell: FlipCell) -> Value:
 
 
 def write_accounts(directory: Path, kept: Mapping[str, Value], cells: list[NoiseCell | FlipCell]) -> None:
-    """Writes the accounts to the folder in which ``play`` looks for them."""
+    """Writes the noise multipliers and flip probabilities to the folder in which ``play`` looks for them."""
     noises, flips_ = {}, {}
     for cell in cells:
         if isinstance(cell, NoiseCell):
@@ -388,5 +390,5 @@ def _number(*parts: float) -> str:
 
 
 def hash_of(sizes: tuple[int, ...]) -> str:
-    """Returns a name for many numbers."""
+    """Returns a short hash of the cluster sizes, for a cell's key."""
     return f"{data.seed_of(repr(sizes)):016x}"

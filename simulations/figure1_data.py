@@ -26,7 +26,7 @@ from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 SEED = 11
 DIMENSIONS = 100
 ITERATIONS = 50
-MEASURES = 6  # one of so many rows of the choosing half measures
+MEASURES = 6  # every sixth row of the tuning half is held out
 BLOCK = 5000  # rows whose pixels are converted to floats at a time
 
 CURVES, CHOICE = "curves", "choice"
@@ -43,7 +43,7 @@ class Rows:
         labels: Shape (n,), int64.
         test_features: Shape (m, d), float32.
         test_labels: Shape (m,), int64.
-        num_classes: K.
+        num_classes: Number of classes, K.
         verified: Whether the files have the published content.
     """
 

@@ -30,7 +30,7 @@ class Estimate:
 
 
 class Shape:
-    """The table.
+    """The results of Figure 1, with confidence intervals for means and for differences of curves.
 
     Trials differ in random choices and starts of KMeans, and the intervals cover these. Training and test rows are the
     same in all trials.

@@ -1,4 +1,4 @@
-"""What all simulations share: options, table, figure and final message.
+"""Parts that all simulations share: options, table, figure and final message.
 
 ``python simulations/NAME.py`` puts this folder on the import path, so a simulation imports this file as ``frame``.
 pytest does the same (pyproject.toml), so tests can import ``frame`` and the simulations.

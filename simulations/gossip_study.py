@@ -1,4 +1,5 @@
-"""How long gossip takes until every peer knows its whole cluster, and what it costs, by n, fan-out, loss and churn.
+"""Measures how long gossip takes until every peer knows its whole cluster, and what it costs, by n, fan-out, loss and
+churn.
 
 Claim: the number of rounds grows as log n. In one cluster of n peers, with fan-out 2 and 5 % of all messages lost,
 every peer knows all others within log2(n) + 4 rounds after the last one has started (13.97 at n = 1,000), for every
@@ -136,7 +137,7 @@ class World:
 
     def __init__(self, cell: Cell, seed: int) -> None:
         self.cell = cell
-        self._dice = random.Random(seed)  # noqa: S311  a study is replayable
+        self._dice = random.Random(seed)  # noqa: S311  a seeded run is replayable
         leaving = round(cell.churn * cell.peers)
         self._cast = cast(_study(cell, cell.peers + leaving, seed))
         self._network = FaultyNetwork(
@@ -264,7 +265,7 @@ def wrong(runs: Sequence[Run]) -> Iterator[str]:
 
 
 def sweep(runs: Sequence[Run]) -> int:
-    """Returns the rows in which only the number of peers varies."""
+    """Returns the number of peers in the runs that vary fan-out, loss and churn."""
     return next(run.peers for run in runs if run.fanout == 1)
 
 

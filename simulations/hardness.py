@@ -102,7 +102,7 @@ class Task:
 
     @property
     def group(self) -> float:
-        """e^(r eps)."""
+        """Group privacy factor e^(r eps) for the r members that share a label."""
         return math.exp(self.members * self.epsilon)
 
     def draw(self, clusters: int, rng: np.random.Generator) -> Labels:
@@ -111,7 +111,7 @@ class Task:
         return np.repeat(labels, self.members, axis=1)
 
     def group_delta(self, delta: float) -> float:
-        """Returns delta_r."""
+        """Returns the group privacy delta for the r members that share a label."""
         return delta * (self.group - 1) / math.expm1(self.epsilon)
 
     def curve(self, *, delta: float = 0.0, recall: float = 1.0) -> float:
@@ -183,7 +183,7 @@ def releases(
     clusters = np.repeat(np.arange(len(labels)), task.size)
     rng = randomness.curator(seed)
     for name, mechanism in central(task):
-        coins = random.Random(rng.random())  # noqa: S311  a study is replayable
+        coins = random.Random(rng.random())  # noqa: S311  a seeded run is replayable
         released = mechanism.release(labels.ravel(), clusters, count=len(labels), rng=coins)
         yield name, 0.0, released.labels.reshape(labels.shape), released.distributions if name == CLUSTER else None
     if task.size >= 4:

@@ -44,7 +44,7 @@ class World:
     Args:
         name: "synthetic", or the name of a data set.
         people: n.
-        dimension: d.
+        dimension: Number of coordinates, d.
     """
 
     name: str
@@ -69,9 +69,8 @@ class World:
         scale = np.where(scale > 0, scale, 1.0)
         x, test = ((rows - mean) / scale for rows in (split.train_features, split.test_features))
         labels = split.test_labels
-        x = np.clip(
-            x, -10, 10
-        )  # a pixel that is constant in the rows that determine the scale can have any value in others
+        # A pixel that is constant in the rows that determine the scale can have any value in other rows.
+        x = np.clip(x, -10, 10)
         return People(
             x=x,
             y=split.train_labels.astype(np.int64),

@@ -173,7 +173,7 @@ def by_updates(people: People, epsilon: float, plan: Plan) -> float:
 def privately(
     dimension: int, level: float, direction: float, radius: float
 ) -> Callable[[Reals, np.random.Generator], Reals]:
-    """Makes the gradients of a round private, each with epsilon ``level``."""
+    """Returns a function that privatises the gradients of a round, each with epsilon ``level``."""
     if direction == 1.0:
         return PrivUnit2.calibrated(dimension=dimension, epsilon=level).privatise_many
     return Separated.calibrated(

@@ -2,10 +2,10 @@
 
     python simulations/masked_counts.py --data-dir DIR [--quick]
 
-DIR has the files of MNIST and Fashion-MNIST. The rows of these are those of ``figure1.py``: 30,000 peers. Breast cancer
-and digits come with the package. Each peer has one label. Its cluster's noisy distribution of labels is the
-target that the model is trained on, by logistic regression with one penalty for all tables and levels. Noise is made
-for the members that are certain to be honest and in the sum, while all are in the sum.
+DIR has the files of MNIST and Fashion-MNIST. Their rows are those of ``figure1.py``: 30,000 peers. Breast cancer and
+digits come with the package. Each peer has one label. Its cluster's noisy distribution of labels is the target that the
+model is trained on, by logistic regression with one penalty for all tables and epsilons. The noise is planned for the
+minimum number of honest members in a sum, but all members add a share.
 
 Rows with 0 clusters are those of masked feature sums, at delta = 1/n. Their penalty is chosen from the sums.
 
@@ -41,10 +41,10 @@ EPSILONS = (0.1, 0.2, 0.5, 1.0, 2.0)
 CLUSTERS = {"mnist": (0, 100, 300), "fashion-mnist": (0, 100, 300), "breast-cancer": (0, 15), "digits-10": (0, 30)}
 TRIALS = {"mnist": 3, "fashion-mnist": 3, "breast-cancer": 20, "digits-10": 10}
 CONSTANT = 0.2
-"""The feature that stands for the intercept, beside rows of norm 1."""
+"""Value of the constant feature for the intercept. It is appended to rows of norm 1."""
 PENALTY = 1e-4
 BASELINE = RESULTS / "figure1.csv"
-"""Has the accuracy of resampling on the same rows, in 100 clusters."""
+"""Table with the accuracy of resampling on the same rows, in 100 clusters."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -103,7 +103,7 @@ def table_of(name: str, clusters: int, trial: int, work: Path) -> Table:
 
 
 def normalised(rows: npt.NDArray[np.floating]) -> npt.NDArray[np.float32]:
-    """Returns rows of norm 1 with the constant behind them."""
+    """Scales rows to norm 1 and appends the constant feature."""
     norms = np.maximum(np.linalg.norm(rows, axis=1, keepdims=True), 1e-12)
     return np.c_[rows / norms, np.full(len(rows), CONSTANT)].astype(np.float32)
 

@@ -1,4 +1,4 @@
-"""What the simulations of networks share: training rounds with many clients that have a few images each.
+"""Training rounds for the simulations of neural networks, with many clients that have a few images each.
 
 A curve is one training run. Each of N clients has its own m images and takes part in a round with probability q. Its
 update is a gradient, clipped to norm r_max and made private by PrivUnit2 and ScalarDP. The updates are added up
@@ -92,7 +92,7 @@ class Plan:
 
     Args:
         network: Model to train.
-        rounds: T.
+        rounds: Number of rounds, T.
         target: Central (eps, delta).
         population: N.
         cohort: q N.
@@ -195,8 +195,8 @@ class Played:
 
 
 def played(plan: Plan, curve: Curve, data: Data) -> Iterator[Played]:
-    """Runs a curve and yields its state at each measurement: before the first round, every so many rounds, and after
-    the last."""
+    """Runs a curve and yields its state at each measurement: before the first round, every ``plan.every`` rounds, and
+    after the last."""
     private = curve.noise != NOT_PRIVATE
     network, delta = plan.network, plan.target[1]
     mechanism = plan.mechanism(curve.epsilon if private else max(EPSILONS))

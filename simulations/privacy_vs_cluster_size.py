@@ -53,12 +53,8 @@ EXPECTED = {
 }
 LABELS, MOST_TRIALS = 500_000_000, 1_000_000
 QUICK_LABELS = 2_000_000
-DROPPED = (
-    "accuracy",
-    "accuracy_non_private",
-    "accuracy_cluster_size",
-    "config_hash",
-)  # without a data set, these columns are empty
+# Without a data set, these columns are empty.
+DROPPED = ("accuracy", "accuracy_non_private", "accuracy_cluster_size", "config_hash")
 
 
 def cell(size: int, flip: float, labels: int) -> Row:

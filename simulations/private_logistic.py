@@ -250,8 +250,8 @@ def trial(number: int, mode: str, levels: Sequence[str], people: int = PEOPLE) -
 
 @lru_cache
 def predicted(level: str, averaged: int) -> float:
-    """Returns the root mean squared distance to theta* by the sandwich formula, for an average over so many people's
-    steps."""
+    """Returns the root mean squared distance to theta* by the sandwich formula, for an average over ``averaged``
+    people's steps."""
     return predicted_distance(mechanism(level) if level else None, averaged)
 
 

@@ -1,5 +1,4 @@
-"""Images for ``refit_pretrained.py``: a network pretrained on digits, and images of clothes as its last layer gets
-them.
+"""Image data for ``refit_pretrained.py``: Fashion-MNIST ("clothes") as features of a network trained on MNIST.
 
 Everything except the clothes is public: the digits, the network, and the axes below, which are computed from digits.
 
@@ -43,7 +42,7 @@ Rows = npt.NDArray[np.float32]
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Clothes:
-    """Clothes as the last layer of a network gets them, and digits, which determine the scaling.
+    """Last-layer features of Fashion-MNIST, and of the MNIST digits that determine their scaling.
 
     Args:
         train: Shape (N, 1024).
@@ -86,7 +85,7 @@ class Clothes:
 
 
 def pretrained(digits: Images, steps: int) -> Vector:
-    """Returns the parameters after so many batches of the first digits."""
+    """Returns the parameters after ``steps`` batches of the first digits."""
     parameters = MNIST.initial(SEED)
     velocity = np.zeros_like(parameters)
     order = randomness.numpy_generator(SEED, randomness.Stream.DATA, 10).permutation(steps * BATCH)
@@ -104,7 +103,7 @@ def read(folder: Path | None) -> tuple[Images, Images]:
 
 
 def seen_by(parameters: Vector, digits: Images, clothes: Images, *, people: int, tested: int, public: int) -> Clothes:
-    """Returns the first clothes and digits, as the last layer of a network gets them."""
+    """Returns the network's last-layer features for the first images of both data sets."""
     train, test, axes = (
         _features(parameters, pixels)
         for pixels in (clothes.train_pixels[:people], clothes.test_pixels[:tested], digits.train_pixels[:public])

@@ -94,7 +94,7 @@ LEAST_SHARE = {
 }
 """Smallest share of the gain without privacy, with the honest sigma, at each eps1."""
 LEAST_OF_FEW = {IMAGES: 0.3, NARROW: 0.3, WORDS: 0.05}
-"""The same for the fewest clients per round, with the reduced sigma."""
+"""Smallest share of the gain without privacy, for the fewest clients per round and the reduced sigma."""
 MOST_OF_FEW = 0.2
 """Largest share for the fewest clients per round, with the honest sigma."""
 SAME, EXACT = 0.03, 0.03

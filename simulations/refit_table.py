@@ -51,7 +51,7 @@ class Row:
 
 
 def levels(parameters: int) -> tuple[float, ...]:
-    """Returns all eps1 of a task with so many parameters."""
+    """Returns the values of eps1 for a task with this number of parameters."""
     return (*LEVELS, parameters / EIGHTH)
 
 

@@ -34,7 +34,7 @@ VOCABULARY, CONTEXT, PREDICTED = 256, 4, 16
 WIDTH, FEATURES = 32, 31
 EPOCHS, BATCH, RATE, FASTER = 6, 64, 0.1, 4.0
 """FASTER: learning rate of the embeddings and of U, as a multiple of that of the layer in between."""
-HELD_OUT = 10  # one of so many chapters
+HELD_OUT = 10  # a tenth of the chapters is held out
 LAST_OLD, LAST_NEW = 39, 66  # numbers of the last books
 SHA256 = "10d3c9045bfb8beae13e874bea3298b6a655ebac15c80bbcf74164738a4a59fa"
 """Checksum of the text that the results are for."""
@@ -152,7 +152,7 @@ def held_out(chapters: Chapters) -> tuple[Chapters, Chapters]:
 
 
 def pretrained(public: Texts, size: int, *, epochs: int = EPOCHS) -> NextWord:
-    """Returns the model after so many passes over the public texts. The learning rate falls from pass to pass."""
+    """Returns the model after ``epochs`` passes over the public texts. The learning rate falls from pass to pass."""
     rng = randomness.numpy_generator(SEED, randomness.Stream.DATA, 12)
     embeddings = 0.3 * rng.standard_normal((size + 2, WIDTH))
     hidden = rng.standard_normal((CONTEXT * WIDTH, FEATURES)) / np.sqrt(CONTEXT * WIDTH)
@@ -178,7 +178,7 @@ def pretrained(public: Texts, size: int, *, epochs: int = EPOCHS) -> NextWord:
 
 
 def data(model: NextWord, clients: Texts, measuring: Texts, *, verified: bool) -> Data:
-    """Returns texts as the last layer gets them."""
+    """Converts the texts to input features and labels for the last layer."""
     return Data(
         clients=model.features(clients.contexts),
         labels=clients.words,

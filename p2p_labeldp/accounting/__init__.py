@@ -1,6 +1,6 @@
 """Upper bounds on what others can learn about one label. Nothing here samples, and nothing is re-exported.
 
-To call:
+Entry points:
 
 - ``guarantee``: one (epsilon, delta) and the adversary it holds against
 - ``views``: all guarantees of a cluster or of a planned roster, one for each adversary
@@ -15,12 +15,12 @@ To call:
 - ``dp_sgd``: training with Gaussian noise
 - ``published_bounds``: formulas of papers, for comparison only
 
-Behind ``planning``:
+Used by ``planning``:
 
-- ``flip_search`` finds the flip probabilities of many sizes together, as numbers of ``five_digits``
+- ``flip_search`` finds the flip probabilities of many sizes together, rounded as in ``five_digits``
 - ``pool_search`` does this for more than two classes, one size at a time
-- ``two_class_rosters`` and ``multiclass_rosters`` decide whether a roster holds an epsilon and a delta
-- ``added_delta`` has what their formulas leave out; ``probes`` derives the part of peers that are cut off
+- ``two_class_rosters`` and ``multiclass_rosters`` decide whether a roster meets an epsilon and a delta
+- ``added_delta`` adds the terms that their formulas omit; ``probes`` derives the term for peers that are cut off
 
 ``distributions`` has the distributions of flipped and reported labels, and ``ranges`` checks arguments.
 """

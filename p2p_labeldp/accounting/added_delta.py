@@ -1,4 +1,4 @@
-"""Delta that is added to a roster's delta, because of what its formula leaves out."""
+"""Terms that are added to a roster's delta because its main formula omits them."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import math
 from p2p_labeldp.accounting.probes import cut_off_delta
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
-MAX_EXPONENT = 700.0  # e^eps stays a double
+MAX_EXPONENT = 700.0  # keeps e^eps within the range of a double
 
 
 def added_delta(
@@ -19,18 +19,19 @@ def added_delta(
     *,
     draws: int | None = None,
 ) -> float:
-    """Returns what 64-bit random numbers cost, plus what a learner gains by cutting peers off (``probes``).
+    """Returns the delta for the bias of 64-bit random numbers, plus the delta for a learner that cuts peers off (see
+    ``probes``).
 
     s draws of a member are each within s/2^64 of uniform in total variation, and s flips within (K-1)/2^64 of their
     probability. A total variation of x costs at most (1 + e^eps) x.
 
     Args:
         size: s, members of the roster.
-        holding_minimum: h; with fewer peers holding an answer nobody reports.
-        flip_probability: f.
+        holding_minimum: h. Peers report only if at least this many hold an answer.
+        flip_probability: Probability f that a label is flipped.
         epsilon: At least 0.
-        num_classes: K.
-        draws: Draws of a member that are charged; s if None.
+        num_classes: Number of classes, K.
+        draws: Number of member selections whose bias is counted; s if None.
     """
     numbers = size * ((size if draws is None else draws) + num_classes - 1)
     uneven = numbers * INDEX_BIAS * (1 + math.exp(min(epsilon, MAX_EXPONENT)))

@@ -1,14 +1,13 @@
-"""The learner with t mates that follow the protocol.
+"""Guarantee against the learner and t colluding members that follow the protocol.
 
-A mate that asked you gives the learner your box, opened; and mates know who asked them. With R rounds of one set of
-flips each of the t mates draws R times. The victim is hit with probability p = 1 - (1 - 1/s)^(tR); then its flipped
-label is known: the local guarantee. Otherwise D = tR draws are uniform over the s - 1 members other than the victim.
-They hit u of the h = s-t-1 other honest members. Among these u, j have true label one, and a have flipped label one.
-The learner also sees the reports of the s - t honest members:
+If a colluder selects ("hits") the victim, the learner can open the victim's sealed label. Colluders also know which
+members asked them. In R rounds that reuse the flips, each colluder draws R times. The victim is hit with probability
+p = 1 - (1 - 1/s)^(tR); then its flipped label is known, and only the local guarantee holds. Otherwise D = tR draws are
+uniform over the s - 1 members other than the victim. They hit u of the h = s-t-1 other honest members. Among these u, j
+have true label one, and a have flipped label one. The learner also sees the reports of the s - t honest members:
 
-- with query logs it knows which of them asked the coalition, so the n ~ Bin(R(s-t), 1 - t/s) others are draws from the
-s-t
-  honest members: T ~ Bin(n, (a + M)/(s-t));
+- with query logs it knows which of them asked the coalition, so the n ~ Bin(R(s-t), 1 - t/s) others are draws from
+  the s-t honest members: T ~ Bin(n, (a + M)/(s-t));
 - without logs all n = R(s-t) are draws from all s, of whom the coalition's c flipped ones are known too:
   T ~ Bin(n, (a + c + M)/s).
 
@@ -16,13 +15,13 @@ M counts the ones among the s-t-u members still unknown, the victim included. So
 
     delta(eps) = p [1-f-e^eps f]_+ + (1-p) sum_u P(u) sum_j P(j) sum_{a,c} P(a) P(c) sum_n P(n) HS_eps(T),
 
-maximised over the true labels of the honest others and of the colluders, and over both directions (all zeros may be 2.7
-% too low). Confirmed by full enumeration for s = 4, 5. A mate that deviates may ask everybody: then it is the local
-value.
+maximised over the true labels of the other honest members and of the colluders, and over both directions. Assuming that
+all labels are zero can give a result that is 2.7% too low. Full enumeration confirms the formula for s = 4, 5. A
+malicious member can ask every member, so only the local guarantee holds against it.
 
-Where the sum is too long (``EXACT_WORK``) a bound stands in: let the learner also see which reports come from the u
+If the sum exceeds ``EXACT_WORK``, an upper bound replaces it. Let the learner also see which reports come from the u
 members that were hit. The rest is resampling from s-t-u members by N ~ Bin(n, (s-t-u)/(s-t)) reports, and delta grows
-with u and N: take both at a quantile, and charge the probability of exceeding it.
+with u and N. The bound takes both at an upper quantile and adds the probability of exceeding it to delta.
 """
 
 from __future__ import annotations
@@ -45,23 +44,23 @@ from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilo
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
-LEAST_WEIGHT = 1e-13  # counts less likely than this are put on the next larger one, which has the larger delta
-EXACT_WORK = 2e9  # multiplications per epsilon; a second
-MANY_DRAWS = 1000  # beyond it the law of the members hit takes too long
-PRECISION = 1e-6  # relative, of an inverted eps; the upper end is returned
+LEAST_WEIGHT = 1e-13  # less likely counts are merged into the next larger count, which has the larger delta
+EXACT_WORK = 2e9  # multiplications per epsilon, about one second
+MANY_DRAWS = 1000  # with more draws, the exact distribution of the number of members hit takes too long
+PRECISION = 1e-6  # relative precision of the search for epsilon; the upper end is returned
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Coalition:
-    """The learner and ``colluders`` mates of one cluster.
+    """The learner and ``colluders`` members of one cluster.
 
     Args:
-        cluster_size: s.
+        cluster_size: Number of members, s.
         colluders: t, 0 to s - 1.
-        flip_probability: f.
-        query_logs: Whether mates tell the learner who asked them.
-        rounds: R, releases of one set of flips.
-        num_classes: K; beyond 2 the bound stands in, with the first term [1-f-e^eps f/(K-1)]_+.
+        flip_probability: Probability f that a label is flipped.
+        query_logs: Whether colluders reveal to the learner which members asked them.
+        rounds: R, the number of rounds that reuse the same flipped labels.
+        num_classes: K. For K > 2 the upper bound is used, with the first term [1-f-e^eps f/(K-1)]_+.
     """
 
     cluster_size: int
@@ -82,26 +81,26 @@ class Coalition:
 
     @property
     def draws(self) -> int:
-        """D = tR."""
+        """Number of members that the colluders draw over all rounds, D = tR."""
         return self.colluders * self.rounds
 
     @property
     def hit(self) -> float:
-        """p: some colluder asked the victim."""
+        """Probability p that at least one colluder selects the victim."""
         return -math.expm1(self.draws * math.log1p(-1 / self.cluster_size)) if self.cluster_size > 1 else 1.0
 
     @property
     def honest(self) -> int:
-        """s - t, the victim included."""
+        """Number of honest members, s - t, including the victim."""
         return self.cluster_size - self.colluders
 
     @property
     def reports(self) -> int:
-        """R (s - t), the reports of honest members."""
+        """Number of reports of honest members, R (s - t)."""
         return self.rounds * self.honest
 
     def members(self, pool: int, reports: int) -> Classes:
-        """Resampling among so many of the members."""
+        """Returns the parameters of resampling with ``pool`` members and ``reports`` reports."""
         return Classes(
             cluster_size=pool,
             num_classes=self.num_classes,
@@ -111,7 +110,7 @@ class Coalition:
 
 
 def delta(coalition: Coalition, epsilon: float) -> float:
-    """delta(eps), rounded up: the sum above where that is affordable, else the bound."""
+    """Returns delta(eps), rounded up: the exact sum if ``is_exact``, otherwise the upper bound."""
     point = check_epsilon(epsilon)
     local = coalition.members(1, 1).local_delta(point)
     if local == 0:
@@ -125,7 +124,7 @@ def delta(coalition: Coalition, epsilon: float) -> float:
 
 
 def epsilon(coalition: Coalition, delta_target: float) -> float:
-    """The least eps, to 1e-6 of itself, whose ``delta`` was evaluated to be at most ``delta_target``."""
+    """Returns the smallest eps whose ``delta`` is at most ``delta_target``, to a relative precision of 1e-6."""
     target = check_delta(delta_target, "delta")
     local = local_epsilon(coalition.flip_probability, coalition.num_classes)
     if coalition.colluders == 0:
@@ -142,7 +141,7 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
     while high - low > PRECISION * high:
         middle = (low + high) / 2
         if coalition.hit * coalition.members(1, 1).local_delta(middle) > target:
-            low = middle  # told without the sum
+            low = middle  # the first term alone is too large, so skip the sum
         elif delta(coalition, middle) <= target:
             high = middle
         else:
@@ -151,12 +150,12 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
 
 
 def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float:
-    """The least eps of the bound, to 1e-6 of itself, from few of the inversions that take seconds in a large cluster.
+    """Returns the smallest eps of the upper bound, to a relative precision of 1e-6.
 
-    Let g(e) be the eps of the members not hit at the delta that the first term leaves them at e. It falls in e, and e
-    will do if and only if g(e) <= e. So g of an e that won't do is one that will, and g of one that will is no larger
-    than the least: each evaluation moves both ends. The next e is a secant step towards g(e) = e, or the middle
-    where that is slow.
+    Let g(e) be the eps of the members not hit, at the delta that remains after the first term at e. Evaluating g takes
+    seconds in a large cluster. g decreases, and e meets the target if and only if g(e) <= e. So the result lies between
+    e and g(e), and each evaluation moves both ends of the search interval. The next e is a secant step towards
+    g(e) = e, or the midpoint if the interval shrinks slowly.
     """
     pool, reports, charged = not_hit(coalition)
     inverse = _inverse(coalition, pool, reports)
@@ -180,7 +179,7 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
 
 
 def _without_flips(coalition: Coalition, target: float) -> float:
-    """f = 0: either an eps of the doubles will do or none."""
+    """Returns epsilon for f = 0, or infinity if no eps up to ``MAX_EXPONENT`` meets the target."""
     if target == 0 or delta(coalition, tables.MAX_EXPONENT) > target:
         return math.inf
     low, high = 0.0, tables.MAX_EXPONENT
@@ -191,7 +190,7 @@ def _without_flips(coalition: Coalition, target: float) -> float:
 
 
 def is_exact(coalition: Coalition) -> bool:
-    """Whether ``delta`` is the sum itself and not the bound."""
+    """Returns whether ``delta`` computes the exact sum instead of the upper bound."""
     if coalition.num_classes > 2:
         return False
     u = min(coalition.draws, coalition.honest - 1)
@@ -201,9 +200,9 @@ def is_exact(coalition: Coalition) -> bool:
 
 
 def occupancy(draws: int, cells: int, marked: int) -> Floats:
-    """P(u of the ``marked`` cells are hit by ``draws`` uniform draws over ``cells`` cells), u = 0 .. min(draws,
+    """Returns the distribution of the number u of marked cells that uniform draws over all cells hit.
 
-    marked).
+    The entries are for u = 0 .. min(draws, marked).
     """
     law = np.zeros(min(draws, marked) + 1)
     law[0] = 1.0
@@ -216,11 +215,14 @@ def occupancy(draws: int, cells: int, marked: int) -> Floats:
 
 
 def _unseen_exactly(coalition: Coalition, epsilon: float) -> float:
-    """The sum over u, j, a, c, n, worst over labels; both directions by relabelling."""
+    """Returns the exact delta given that no colluder selected the victim: the sum over u, j, a, c and n.
+
+    It is maximised over all labels, which by symmetry covers both directions.
+    """
     f, h = coalition.flip_probability, coalition.honest - 1
     total = coalition.honest if coalition.query_logs else coalition.cluster_size
     outside = 0 if coalition.query_logs else coalition.colluders
-    told = laws_within(outside, f)  # of the colluders: row true ones, column flipped ones
+    colluder_ones = laws_within(outside, f)  # row: true ones, column: flipped ones
     by_labels = np.zeros((h + 1, outside + 1))  # true ones among honest others, among colluders
     counts = _report_counts(coalition)
     for u, probability in enumerate(occupancy(coalition.draws, coalition.cluster_size - 1, h)):
@@ -235,12 +237,17 @@ def _unseen_exactly(coalition: Coalition, epsilon: float) -> float:
                 a = known - c
                 for j in range(u + 1):
                     k = np.arange(j, h - u + j + 1)  # true ones among all honest others
-                    by_labels[k] += np.outer(probability * chosen[k, j] * flipped[j, a] * divergences, told[:, c])
+                    by_labels[k] += np.outer(
+                        probability * chosen[k, j] * flipped[j, a] * divergences, colluder_ones[:, c]
+                    )
     return float(by_labels.max()) * (1 + tables.ROUNDING)
 
 
 def _report_counts(coalition: Coalition) -> list[tuple[int, float]]:
-    """(n, P(n)) of the reports not known to have asked the coalition; the negligible are put on the next larger n."""
+    """Returns pairs (n, P(n)), where n counts the reports that are not known to come from a colluder's label.
+
+    Negligible probabilities are merged into the next larger n.
+    """
     if not coalition.query_logs:
         return [(coalition.reports, 1.0)]
     law = pmf(coalition.reports, 1 - coalition.colluders / coalition.cluster_size, 0, coalition.reports)
@@ -254,7 +261,10 @@ def _report_counts(coalition: Coalition) -> list[tuple[int, float]]:
 
 
 def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: float) -> Floats:
-    """HS_eps of T ~ Bin(reports, (known + m)/total), direction ``add``, by the true ones among the pool's others."""
+    """Returns the hockey-stick divergence of T ~ Bin(reports, (known + m)/total) in direction ``add``.
+
+    There is one entry for each number of true ones among the other members of the pool.
+    """
     by_share = pmf_by_share(reports, total, (known, known + pool.size), (0, reports), LOG_SCALE)
     rows = []
     for chunk in pool.chunks():
@@ -270,7 +280,7 @@ def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: floa
 
 @lru_cache(maxsize=64)
 def _hypergeometric(people: int, drawn: int) -> Floats:
-    """P(j ones among ``drawn`` of ``people``), row = ones among all, column j = 0 .. drawn."""
+    """Returns P(j ones among ``drawn`` of ``people``), row = ones among all, column j = 0 .. drawn."""
     table = np.zeros((people + 1, drawn + 1))
     whole = math.comb(people, drawn)
     for ones in range(people + 1):
@@ -280,26 +290,30 @@ def _hypergeometric(people: int, drawn: int) -> Floats:
 
 
 def _unseen_bounded(coalition: Coalition, epsilon: float) -> float:
-    """Resampling from the members not hit, u and N at a quantile; query logs or not, this bounds both."""
+    """Returns an upper bound on delta given that no colluder selected the victim, with or without query logs."""
     pool, reports, charged = not_hit(coalition)
     return _resampled(coalition, pool, reports, epsilon) + charged
 
 
 def not_hit(coalition: Coalition) -> tuple[int, int, float]:
-    """Members not hit, victim included, and their reports, at a quantile; and what exceeding it adds to delta."""
+    """Returns bounds on the part of the cluster that no colluder selected, including the victim.
+
+    The values are its minimum size, the maximum number of reports drawn from it, and the probability that either bound
+    fails.
+    """
     u, exceeded = _most_hit(coalition)
     left = coalition.honest - u
-    share = left / coalition.cluster_size  # of all draws: asked neither the coalition nor a member hit
+    share = left / coalition.cluster_size  # probability that a draw selects neither a colluder nor a member hit
     mean = coalition.reports * share
     reports = min(coalition.reports, math.ceil(mean + half_width(mean * (1 - share), 1e-12)))
     return left, max(1, reports), exceeded + 1e-12
 
 
 def _most_hit(coalition: Coalition) -> tuple[int, float]:
-    """A number of honest others that the draws hit, and the probability that they hit more.
+    """Returns an upper bound on the number of other honest members hit, and the probability that it is exceeded.
 
-    With many draws by Bernstein's inequality, which holds for occupied cells: they are negatively associated (Dubhashi,
-    Ranjan, "Balls and bins", 1998).
+    For many draws it uses Bernstein's inequality, which holds for occupied cells: they are negatively associated
+    (Dubhashi, Ranjan, "Balls and bins", 1998).
     """
     cells, marked = coalition.cluster_size - 1, coalition.honest - 1
     if coalition.draws > MANY_DRAWS:
@@ -319,13 +333,13 @@ def _resampled(coalition: Coalition, pool: int, reports: int, epsilon: float) ->
 
 
 def _inverse(coalition: Coalition, pool: int, reports: int) -> Callable[[float], float]:
-    """Epsilon of resampling among so many members, as a function of delta."""
+    """Returns the epsilon of resampling among ``pool`` members, as a function of delta."""
     if coalition.num_classes > 2:
         return multiclass.inverse(coalition.members(pool, reports))
     return lambda delta: exact.loss_at_delta(_cluster(coalition, pool, reports), delta).epsilon
 
 
 def _cluster(coalition: Coalition, pool: int, reports: int) -> Cluster:
-    """Resampling of two classes. A coalition's epsilon needs several accounts of it, so each gets less time."""
+    """Returns a two-class cluster. A coalition's epsilon evaluates it several times, so its work limit is lower."""
     cluster = Cluster(pool=pool, reports=reports, flip_probability=coalition.flip_probability)
     return exact.narrow(cluster, exact.MOST_COUNTS / 3) if coalition.colluders else cluster

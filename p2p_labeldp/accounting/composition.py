@@ -1,14 +1,15 @@
-"""Several releases of the same label: composition through Google's dp-accounting, and only here.
+"""Composition of several rounds with fresh flips of the same labels, using Google's dp-accounting.
 
-Fresh flips in every round make the rounds independent given the labels, so their privacy loss distributions add up
-(memoised flips do not: there T ~ Bin(R s, m/s), see ``resampling`` with ``reports``). Labels are the same in every
-round, so the worst label count is that of the composed loss, not of one round: branch and bound over counts as in
-``scan``. A block's pair has the larger hockey-stick divergence at every eps, hence also after composition (Zhu, Dong,
-Wang 2022, theorem on dominating pairs), and the probability of exceeding its quantiles is charged once a round.
+Fresh flips make the rounds independent given the labels, so their privacy losses add up. Reused flips do not: there
+T ~ Bin(R s, m/s), see the argument ``reports`` in ``cluster``. Labels are the same in every round, so
+``branch_and_bound`` searches for the worst label count of the composed loss. The pair of distributions that bounds a
+block of counts has the larger hockey-stick divergence at every eps, hence also after composition (Zhu, Dong, Wang 2022,
+theorem on dominating pairs). The probability of exceeding its quantiles is added to delta once per round.
 
-dp-accounting rounds losses up to a grid. Two of its ways are turned off here: ``from_two_probability_mass_functions``
-assumes a symmetric pair unless told otherwise and then under-reports, and it accepts masses that do not sum to one.
-Composing truncates, so that eps(delta) is infinite for delta below about 1e-15; basic composition stands in there.
+dp-accounting rounds losses up to a grid. This module avoids two of its pitfalls:
+``from_two_probability_mass_functions`` assumes a symmetric pair by default and then under-reports, and it accepts
+masses that do not sum to one. Composing truncates, so that eps(delta) is infinite for delta below about 1e-15; basic
+composition is used there.
 """
 
 from __future__ import annotations
@@ -35,8 +36,8 @@ if TYPE_CHECKING:
         PrivacyLossDistribution,
     )
 
-INTERVAL = 1e-4  # of the grid of losses where eps is of order 1; finer in proportion where losses are small
-MAX_LOSS = 3000.0  # of all rounds together: their grid takes a gigabyte
+INTERVAL = 1e-4  # step of the loss grid for eps of order 1; proportionally finer for smaller losses
+MAX_LOSS = 3000.0  # total over all rounds; the loss grid then takes a gigabyte
 MANY_ROUNDS = 200  # from here on, one distribution for all label counts is composed: faster, and about 1 % more
 
 
@@ -48,17 +49,17 @@ def fresh_rounds_epsilon(
     delta: float,
     reports: int | None = None,
 ) -> float:
-    """Least eps at ``delta`` of R rounds with fresh flips and fresh draws, over all label counts; rounded up.
+    """Returns the smallest eps at ``delta`` for R rounds with fresh flips and draws, for the worst labels, rounded up.
 
     Args:
-        cluster_size: s.
+        cluster_size: Number of members, s.
         flip_probability: f, in every round.
-        rounds: R.
+        rounds: Number of rounds, R.
         delta: Delta of all rounds together.
         reports: r of each round; the cluster size if not given.
 
     Raises:
-        ConfigurationError: An argument out of range, or so many rounds that their losses would not fit in memory.
+        ConfigurationError: An argument is out of range, or so many rounds that their losses would not fit in memory.
     """
     cluster = Cluster(
         pool=check_count(cluster_size, "cluster_size"),
@@ -86,7 +87,7 @@ def fresh_rounds_epsilon(
 
     def evaluate(low: int, high: int, fine: bool, floor: float) -> tuple[float, int]:
         if fine:
-            return math.inf, 0  # nothing finer is composed: cut the block
+            return math.inf, 0  # there is no finer bound, so have the block split
         mixture, exceeded = cluster.block(low, high, TAIL)
         losses = _losses(mixture_pair(mixture), interval)
         return float(losses.self_compose(count).get_epsilon_for_delta(target - count * exceeded)), 1
@@ -98,17 +99,17 @@ def fresh_rounds_epsilon(
 def loss_distribution(
     *, cluster_size: int, flip_probability: float, ones: int, reports: int | None = None, interval: float = INTERVAL
 ) -> PrivacyLossDistribution:
-    """The privacy loss of one label count as dp-accounting knows it, to compose with another mechanism's.
+    """Returns dp-accounting's privacy loss distribution for one label count, to compose with other mechanisms.
 
     Args:
-        cluster_size: s.
-        flip_probability: f.
-        ones: k, of the s - 1 other members.
+        cluster_size: Number of members, s.
+        flip_probability: Probability f that a label is flipped.
+        ones: k, the number of ones among the labels of the s - 1 other members.
         reports: r; the cluster size if not given.
         interval: Step of the grid.
 
     Raises:
-        UnsupportedComposition: The count does not exist.
+        UnsupportedComposition: ``ones`` is not between 0 and s - 1.
     """
     size = check_count(cluster_size, "cluster_size")
     if not 0 <= ones < size:
@@ -133,9 +134,9 @@ def loss_distribution(
 
 
 def _log_masses(law: Floats, omitted: float) -> dict[Any, float]:
-    """Outcome to log mass, summing to 1: what was cut becomes an outcome the other law does not have (infinite
+    """Returns the log probability of each outcome.
 
-    loss).
+    The truncated mass becomes an extra outcome with infinite loss, so that the probabilities sum to 1.
     """
     masses: dict[Any, float] = {t: math.log(mass) for t, mass in enumerate(law) if mass > 0}
     missing = max(1.0 - float(law.sum()), omitted)
@@ -145,7 +146,7 @@ def _log_masses(law: Floats, omitted: float) -> dict[Any, float]:
 
 
 def _losses(pair: Pair, interval: float) -> Any:
-    """dp-accounting's distribution of ln(left/right) under ``left``, losses rounded up."""
+    """Returns dp-accounting's distribution of ln(left/right) under ``left``, losses rounded up."""
     from dp_accounting.pld import pld_pmf
 
     seen = pair.left > 0

@@ -18,8 +18,8 @@ from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.distributions.roster_blocks import Ints, Rosters
 from p2p_labeldp.accounting.five_digits import numbers, step_of, steps
 
-FAR = 9  # sizes whose search starts far away; that of the others starts from an interpolation between these
-WIDE = np.linspace(0.3, 1.0, 12)  # first pools of these, as shares of the way from the lowest pool to all members
+FAR = 9  # number of sizes that are solved from a rough guess; the others start from an interpolation
+WIDE = np.linspace(0.3, 1.0, 12)  # first pools tried for those sizes: 0 is the smallest pool, 1 is all members
 FIRST_SLOPE = -10.0  # of ln delta against ln flip
 STEEPEST, FLATTEST = -60.0, -4.0  # plausible slopes
 LONGEST = 0.7  # step in ln flip
@@ -27,7 +27,7 @@ BISECT = 12  # steps for one pool, after which intervals are halved
 
 
 def least_flips(size: Ints, holding: Ints, *, delta: Floats, epsilon: float, most: Floats) -> Floats:
-    """The smallest flip probability of each roster.
+    """Returns the smallest flip probability of each roster.
 
     Args:
         size: s of each roster, ascending.
@@ -47,7 +47,7 @@ def least_flips(size: Ints, holding: Ints, *, delta: Floats, epsilon: float, mos
 
 
 class _Search:
-    """For each size: a number that fails, and one that holds, both as ``five_digits.steps``."""
+    """State of the search: for each size, the grid indices of a failing and of a sufficient flip probability."""
 
     def __init__(self, size: Ints, holding: Ints, delta: Floats, epsilon: float, most: Floats) -> None:
         self._size, self._holding, self._delta, self._epsilon = size, holding, delta, epsilon
@@ -70,7 +70,7 @@ class _Search:
         self._slope = np.interp(at, at[solved], self._slope[solved])
 
     def solve(self, chosen: Ints, *, wide: bool) -> None:
-        """Finds the numbers of the ``chosen`` sizes."""
+        """Finds the flip probabilities of the ``chosen`` sizes."""
         reach = np.maximum(1, (self._size - self._lowest) // 14)
         while len(chosen):
             held = self.holds[chosen].copy()
@@ -95,7 +95,7 @@ class _Search:
         return np.array([added_delta(*roster, self._epsilon) for roster in rosters])
 
     def _solve_hardest(self, chosen: Ints, reach: Ints, *, wide: bool) -> None:
-        """Moves ``holds`` to the smallest number at which the hardest pool holds, and ``fails`` to the one below."""
+        """Sets ``holds`` to the smallest grid index at which the hardest pool meets delta, and ``fails`` one below."""
         chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
         last_log, last_gap = np.full((2, len(self._slope)), np.nan)
         turn = 0
@@ -120,7 +120,7 @@ class _Search:
             chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
 
     def _gap(self, chosen: Ints, flip: Floats, reach: Ints, *, wide: bool) -> Floats:
-        """ln(delta/target) of the hardest of some pools around the one kept, which is then kept in its place."""
+        """Moves to the hardest of a few pools near the current one, and returns its ln(delta/target)."""
         lowest, size = self._lowest[chosen, None], self._size[chosen, None]
         if wide:
             pools = lowest + ((size - lowest) * WIDE).astype(np.int64)

@@ -1,4 +1,4 @@
-"""What a sum of discrete Gaussian noise shares protects (``mechanisms.noise_shares``).
+"""Privacy guarantee of a sum of discrete Gaussian noise shares (``mechanisms.noise_shares``).
 
 r honest members each add a discrete Gaussian with variance parameter v >= 4 to each of N integers. If a neighbour moves
 the sum by a vector of norm at most D, then
@@ -22,11 +22,11 @@ from p2p_labeldp.accounting.dp_sgd import gaussian
 
 ROUNDING_VARIANCE = 4
 SLACK = 1e-16
-"""tau of one integer."""
+"""Contribution of each integer to tau, the allowance for discrete instead of continuous noise."""
 
 
 def deviation(*, honest: int, share_variance: int) -> float:
-    """Returns the standard deviation of the real Gaussian noise that these shares are as good as, or 0."""
+    """Returns the standard deviation of the equivalent continuous Gaussian noise; 0 if the shares are too small."""
     return 0.0 if share_variance < ROUNDING_VARIANCE else math.sqrt(honest * share_variance - ROUNDING_VARIANCE)
 
 

@@ -19,7 +19,7 @@ class Guarantee:
         method: How the number was found, in words a reader can look up in the accounting package.
 
     Raises:
-        ConfigurationError: A number out of range.
+        ConfigurationError: A number is out of range.
     """
 
     view: str
@@ -35,5 +35,5 @@ class Guarantee:
 
     @property
     def private(self) -> bool:
-        """Whether anything at all is promised."""
+        """Whether the guarantee gives any privacy: epsilon is finite and delta is below 1."""
         return math.isfinite(self.epsilon) and self.delta < 1

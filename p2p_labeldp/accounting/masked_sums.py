@@ -1,4 +1,4 @@
-"""What masked sums protect if fewer honest members are summed than the noise was made for.
+"""Privacy guarantee of a masked sum that contains fewer honest members than its noise was planned for.
 
 The noise of r honest members, each with a share made for h of them (``mechanisms.noise_shares``), is the difference of
 two Polya variables of shape rho = r/h:
@@ -26,19 +26,19 @@ from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 
 ROUNDING = 1e-9
-"""Added to a ratio of two sums of positive numbers, whose own errors are below 1e-11."""
+"""Safety margin on the log ratio of two sums of positive numbers, whose rounding errors are below 1e-11."""
 TAIL = 40.0
 """Probabilities below e^-40 of the first are left out of a sum."""
 
 
 def epsilon(*, honest: int, shares: int, noise_scale: Fraction, num_classes: int) -> float:
-    """Returns epsilon at delta = 0 against everybody but the honest members that are summed.
+    """Returns epsilon at delta = 0 against all parties except the honest members in the sum.
 
     Args:
         honest: r, number of honest summed members, the protected one included.
         shares: h, number of shares that make up the whole noise.
         noise_scale: t, scale of the whole noise.
-        num_classes: K.
+        num_classes: Number of classes, K.
     """
     check_count(honest, "honest")
     check_count(shares, "shares")
@@ -54,7 +54,7 @@ def local_epsilon(mechanism: MaskedCounts, group: Group) -> float:
 
 
 def _ratio(shape: float, rate: float) -> float:
-    """Returns D(0)/D(1)."""
+    """Returns D(0)/D(1), the largest likelihood ratio between neighbouring counts."""
     k = np.arange(math.ceil(TAIL / rate) + 2)
     logs = np.concatenate(([0.0], np.cumsum(np.log((shape + k[:-1]) / (1 + k[:-1])) - rate)))
     p = np.exp(logs)

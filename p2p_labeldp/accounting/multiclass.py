@@ -1,27 +1,28 @@
 """K classes: a certified bound for K-ary randomized response followed by resampling.
 
-Everyone keeps its label with probability 1 - f and tells each other one with q = f/(K-1). The victim's label is a or b.
+Each member keeps its label with probability 1 - f and outputs each other class with probability q = f/(K-1). The
+victim's label is a or b.
 
-**Bound.** Others tell, with probability Kq, a uniform label, else the truth (1 - f >= 1/K). Let the learner see which
-others output their true label or a uniform label other than a, b, and these outputs. It also sees whether the victim's
-output is in {a, b}. The remaining n ~ Bin(s-1, 2q) others drew a or b uniformly. The learner sees which reports come
-from the group of these n and the victim. Nothing of it but the last depends on the victim's label, and when the victim
-told neither, nothing does. So with N ~ Bin(r, (n+1)/s) such reports,
+**Bound.** Each other member outputs a uniform label with probability Kq, and otherwise its true label (1 - f >= 1/K).
+Let the learner see which others output their true label or a uniform label other than a, b, and these outputs. It also
+sees whether the victim's output is in {a, b}. The remaining n ~ Bin(s-1, 2q) others drew a or b uniformly. The learner
+sees which reports come from the group of these n and the victim. Only the labels in these reports depend on the
+victim's label, and only if the victim output a or b. So with N ~ Bin(r, (n+1)/s) such reports,
 
     delta(eps) <= (1-f+q) E_{n,N} [ HS_eps of T_a ],  T_a ~ Bin(N, M_a/(n+1)),
     M_a = Bin(n, 1/2) + the victim's bit, which is the right one with probability (1-f)/(1-f+q).
 
-Relabelling a and b swaps the two laws, so one direction is both. For a permutation N = n + 1 and T_a = M_a, and the
-bound is attained for K >= 3, where all others have a third label.
+Relabelling a and b swaps the two distributions, so one direction covers both. For a permutation N = n + 1 and
+T_a = M_a, and the bound is attained for K >= 3, where all others have a third label.
 
 For large clusters, n and N are grouped into cells. A cell is bounded by its smallest n (fewer others hide less) and its
 largest N (leaving reports out is post-processing). N has the distribution of the cell's largest n, because N grows with
 n and delta grows with N.
 
-The three-category law is what the learner sees when all others have a third label and labels other than a, b are taken
-together: the same without being told n, or whether the victim told a or b. For K = 3 this is the learner's whole view,
-and the worst data in all enumerated cases (s <= 16). Both statements fail for K >= 4. So this distribution is only
-shown beside the bound.
+The three-category distribution is what the learner sees when all others have a third label and labels other than a, b
+are taken together. Unlike in the bound, the learner sees neither n nor whether the victim output a or b. For K = 3 this
+is the learner's whole view, and the worst data in all enumerated cases (s <= 16). Both statements fail for K >= 4. So
+this distribution is only shown beside the bound.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilo
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, local_epsilon
 
-TAIL = 1e-20  # cut from a window, and charged
+TAIL = 1e-20  # mass that is truncated from a window and added to delta
 MAX_OUTCOMES = 2e7  # of a permutation: eight arrays of them make a gigabyte
 MAX_TABLE = 5e7  # probabilities in the table of one cell: 400 MB
 CELL_WORK = 3e9  # multiplications of a whole evaluation, a second or two; beyond it cells widen
@@ -50,8 +51,8 @@ class Classes:
     """K-ary randomized response in one cluster.
 
     Args:
-        cluster_size: s.
-        num_classes: K.
+        cluster_size: Number of members, s.
+        num_classes: Number of classes, K.
         flip_probability: f, 0 to (K-1)/K.
         reports: r; the cluster size if not given.
     """
@@ -75,30 +76,29 @@ class Classes:
 
     @property
     def pair_mass(self) -> float:
-        """1 - f + q: the victim tells a or b."""
+        """Probability 1 - f + q that the victim outputs one of its two candidate labels a and b."""
         return 1 - self.flip_probability + self.other
 
     @property
     def pair_flip(self) -> float:
-        """Given that, the probability that it is the wrong one."""
+        """Probability that the victim's output is wrong, given that it is one of the two candidate labels."""
         return min(0.5, self.other / self.pair_mass)
 
     def local_delta(self, epsilon: float) -> float:
-        """[1 - f - e^eps q]_+: what the flip alone promises."""
+        """Returns [1 - f - e^eps q]_+, the delta of the flip alone."""
         return max(0.0, 1 - self.flip_probability - math.exp(min(epsilon, MAX_EXPONENT)) * self.other)
 
 
 def delta(classes: Classes, epsilon: float) -> float:
-    """The least of the certified bound, the exact shuffle and the local guarantee at ``epsilon``."""
+    """Returns delta at ``epsilon``: the minimum of the certified bound, the exact shuffle and the local guarantee."""
     point = check_epsilon(epsilon)
     return min(shuffled(classes).delta(point), resampled_bound(classes).delta(point), classes.local_delta(point))
 
 
 def epsilon(classes: Classes, delta: float) -> float:
-    """The least eps that the certified bound, the exact shuffle or the local guarantee gives at ``delta``.
+    """Returns the smallest eps that the certified bound, the exact shuffle or the local guarantee gives at ``delta``.
 
-    More reports than members are not covered by the shuffle of the same flips only if flips are fresh; memoised they
-    are.
+    The shuffle also bounds more reports than members, provided that all reports reuse the same flipped labels.
     """
     target = check_delta(delta)
     return inverse(classes)(target)
@@ -113,14 +113,16 @@ def inverse(classes: Classes) -> Callable[[float], float]:
 
 
 def shuffled(classes: Classes) -> Pair:
-    """The two laws of a permutation: who tells what is shuffled, every flipped label reported once."""
+    """Returns the two output distributions of a shuffle, which reports every flipped label once in random order."""
     others = classes.cluster_size - 1
     return clones(others, 2 * classes.other, classes.pair_flip, classes.pair_mass)
 
 
 def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
-    """n ~ Bin(others, hiding) tell a fair bit, the victim a bit that is wrong with probability ``flip``; n and the
-    number of ones are seen. Times ``mass``.
+    """Returns the two distributions of (n, number of ones), multiplied by ``mass``.
+
+    Here n ~ Bin(others, hiding) members output a fair bit. The victim outputs a bit that is wrong with probability
+    ``flip``.
 
     Raises:
         ConfigurationError: The distributions would take more than a gigabyte.
@@ -130,7 +132,7 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
     widest = np.ptp(window(last, last / 2, last / 2, last / 4, TAIL)) + 2
     if (last - first + 1) * widest > MAX_OUTCOMES:
         raise ConfigurationError(
-            f"{others + 1} given; so many members can't be compared with a shuffle at this flip: use smaller clusters",
+            f"{others + 1} given; the shuffle bound needs too much memory at this flip; use smaller clusters",
             field="cluster_size",
         )
     weights = pmf(others, min(1.0, hiding), first, last) * mass
@@ -144,7 +146,7 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
 
 
 def resampled_bound(classes: Classes) -> Pair:
-    """The two laws of the certified bound, cell by cell. If a cell is too large, those of a permutation."""
+    """The two distributions of the certified bound, cell by cell. If a cell is too large, those of a permutation."""
     s, q, flip = classes.cluster_size, classes.other, classes.pair_flip
     r = s if classes.reports is None else classes.reports
     left, right = [], []
@@ -167,7 +169,10 @@ def resampled_bound(classes: Classes) -> Pair:
 
 
 def three_categories(classes: Classes) -> Pair:
-    """The laws when all others have a third label, other labels taken together; outcomes (N, T_a). Exact for K = 3."""
+    """Returns the two distributions of (N, T_a) if all other members have a third label. Exact for K = 3.
+
+    All labels other than the victim's candidates a and b are merged into one category.
+    """
     s, q, flip, mass = classes.cluster_size, classes.other, classes.pair_flip, classes.pair_mass
     r = s if classes.reports is None else classes.reports
     hiding = min(1.0, 2 * q)
@@ -179,16 +184,19 @@ def three_categories(classes: Classes) -> Pair:
         for (reports, probability), (zero, one) in zip(cells, _laws(n, [top for top, _ in cells]), strict=True):
             law[0, reports, : reports + 1] += weight * probability * mass * ((1 - flip) * zero + flip * one)
             law[1, reports, : reports + 1] += weight * probability * mass * (flip * zero + (1 - flip) * one)
-        if mass < 1:  # the victim told a third label: n people in all told a or b, and nothing depends on the victim
+        if mass < 1:  # the victim output a third label, so only the n others output a or b
             for reports, probability in _report_cells(r, n / s, 1):
                 law[:, reports, : reports + 1] += weight * probability * (1 - mass) * _without_victim(n, reports)
     return Pair(left=law[0], right=law[1], omitted=6 * TAIL)
 
 
 def _laws(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
-    """T_a of N reports from n fair bits and the victim's, which is 0 or 1; for each N of an ascending list.
+    """Yields the distributions of T_a given the victim's bit 0 and 1, for each N in the ascending list ``reports``.
 
-    From N to N + 1: P(t) = (1-q) P'(t) + q P'(t-1) for each share q of ones, an order of magnitude cheaper than afresh.
+    T_a counts the ones in N draws from n fair bits and the victim's bit.
+
+    From N to N + 1: P(t) = (1-q) P'(t) + q P'(t-1) for each share q of ones, an order of magnitude cheaper than
+    recomputing.
     """
     first, last = window(n, n / 2, n / 2, n / 4, TAIL)
     bits = pmf(n, 0.5, first, last)
@@ -213,7 +221,7 @@ def _without_victim(n: int, reports: int) -> Floats:
 
 
 def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:
-    """(largest N, probability) of cells of N ~ Bin(r, share), ascending."""
+    """Groups N ~ Bin(r, share) into cells of ``width`` values. Returns (largest N, probability) of each, ascending."""
     mean = r * min(1.0, share)
     first, last = window(r, mean, mean, mean * (1 - min(1.0, share)), TAIL)
     law = pmf(r, min(1.0, share), first, last)
@@ -224,7 +232,7 @@ def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:
 
 
 def _cell_width(s: int, r: int, first: int, last: int) -> int:
-    """The width of the cells of n and N at which the work stays within ``CELL_WORK``."""
+    """Returns the width of the cells of n and N at which the work stays within ``CELL_WORK``."""
     reports = r * (last + 1) / s
     steps = 4 * half_width(reports, TAIL)  # each step of N touches every entry about four times
     work = (last - first + 1) * steps * min(last + 1, 2 * half_width(last / 4, TAIL)) * reports

@@ -1,4 +1,4 @@
-"""K classes: what a roster promises, whoever of it fails to answer. The bound of ``multiclass``, for every pool.
+"""Guarantee of a roster with K classes, whichever members fail to answer: ``multiclass`` applied to every pool.
 
 A roster names s peers, and any p of them answer (``planning``). Then r ~ Bin(s, p/s) of the s requests get an answer.
 Peers report only if r >= h. Given r, they are r draws from a pool of p, for which ``multiclass`` proves, with q =
@@ -8,22 +8,24 @@ f/(K-1),
 
 D(n, N) being the divergence of T ~ Bin(N, M/(n+1)), M = Bin(n, 1/2) + the victim's bit, wrong with probability
 q/(1-f+q). The guarantee is the largest over p of sum_{r>=h} P(r) delta_{r,p}(eps). A maximum of certified bounds is
-certified. The exact three-category law, which only K = 3 has and only as far as enumeration goes, is not used.
+certified. The exact three-category distribution, which only K = 3 has and only as far as enumeration goes, is not used.
 
-With t mates beside the learner, as in ``planning``: one of them asked the victim, which costs the local delta, or at
-most 2t members are known, and n ~ Bin(p-2t-1, 2q) of the others.
+With t colluders, as in ``planning``: one of them asked the victim, which costs the local delta, or at most 2t members
+are known, and n ~ Bin(p-2t-1, 2q) of the others.
 
 D depends on s, f and K only through the wrong bit, so its distributions are cached. Four facts make it cheap:
 
-- D grows with N: leaving reports out is post-processing. It falls with n: told which reports come from one of n + 1
-  others, one has at most N of n + 1 members left. So n and N are taken in cells, D by the least n and the largest N.
+- D grows with N: leaving reports out is post-processing. It falls with n: revealing the reports of one of n + 1 others
+  leaves at most N reports from n + 1 members. So n and N are grouped into cells, and D is evaluated at the smallest n
+  and the largest N.
 - N grows with n, so a cell's N is that of its largest n.
-- D(n, N) <= D(n, inf), the divergence of M itself, the shuffle's: that stands in for an N far above n + 1, and for all
-  N where n is in the thousands.
+- D(n, N) <= D(n, inf), the divergence of M itself, as in a shuffle. This bound is used for an N far above n + 1, and
+  for all N where n is in the thousands.
 - Over pools p0 .. p1 together: r grows with p (take p1), the share (n+1)/p falls (take p0), and n grows with p, which
   is harmless once D's mean at n is replaced by the largest at n or above (take p0). Pools are halved until they fit.
 
-Cut off and charged: ``TAIL`` on each side of each window, and ``SUMS`` for differences of cumulated probabilities.
+Added to delta: ``TAIL`` for each side of each window, and ``SUMS`` for rounding in differences of cumulative
+probabilities.
 """
 
 from __future__ import annotations
@@ -52,16 +54,16 @@ from p2p_labeldp.accounting.multiclass import Classes
 
 TAIL = 1e-20
 SUMS = 1e-14
-FINE = 48  # n and N up to here one by one, then in cells of a 48th of themselves: 1 % of eps at the most
-LARGEST_N = 1500  # beyond it, the shuffle's divergence, which needs no law of T
-BAND = 1e-6  # N further from n + 1 than a Poisson variable is with this probability have no law of their own
+FINE = 48  # larger n and N are grouped into cells of relative width 1/48, which adds at most 1% to eps
+LARGEST_N = 1500  # larger n use the shuffle's divergence, which needs no distribution of T
+BAND = 1e-6  # T is tabulated only for N between these two tail quantiles of Poisson(n + 1)
 REPORT_CELLS = 16
 LARGEST_EXPONENT = 600.0  # e to this power is a double
 
 
 @lru_cache(maxsize=1)
 def _grid() -> npt.NDArray[np.int64]:
-    """0 .. FINE, then by steps of a FINE-th, up to more people than there are."""
+    """Returns the cell boundaries: all integers up to ``FINE``, then relative steps of 1/``FINE`` up to 10^9."""
     points = list(range(FINE + 1))
     while points[-1] < 10**9:
         points.append(points[-1] + max(1, points[-1] // FINE))
@@ -81,7 +83,7 @@ class _Told:
     """Shape (len(tops), largest N + 1)."""
 
     def divergences(self, wrong: float, exp_epsilon: float) -> tuple[Floats, float]:
-        """D(n, N) for N in ``tops``, shape (len(tops),), and D(n, inf)."""
+        """Returns D(n, N) for N in ``tops``, shape (len(tops),), and D(n, inf)."""
         whole = float(_divergence(*self.sums, wrong, exp_epsilon))
         if not self.tops.size:
             return np.zeros(0), whole
@@ -134,13 +136,13 @@ def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> F
 
 
 class ClassRoster:
-    """One roster of K classes.
+    """Computes a certified bound on the delta of one roster with K classes.
 
     Args:
-        size: s.
-        holding: h.
+        size: Number of members, s.
+        holding: Minimum number h of members that hold an answer.
         colluders: t, below s.
-        num_classes: K.
+        num_classes: Number of classes, K.
     """
 
     def __init__(self, size: int, holding: int, colluders: int, num_classes: int) -> None:
@@ -148,11 +150,11 @@ class ClassRoster:
         self.hit = 1 - (1 - 1 / size) ** colluders
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
-        """Whether the bound at ``epsilon`` is at most ``delta``; evaluates no more than that takes."""
+        """Returns whether the bound at ``epsilon`` is at most ``delta``. Stops as soon as this is decided."""
         return self.failing_pool(flip_probability, epsilon, delta) is None
 
     def failing_pool(self, flip_probability: float, epsilon: float, delta: float) -> int | None:
-        """The pool with the largest bound if that is above ``delta``, else None."""
+        """Returns the pool with the largest bound if that is above ``delta``, otherwise None."""
         question = _question(self, flip_probability, epsilon)
         if question.local <= delta:
             return None
@@ -161,7 +163,7 @@ class ClassRoster:
         return pool if bound > room else None
 
     def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float:
-        """ln of the bound for one pool over ``delta``; minus infinity if the flip alone holds ``delta``."""
+        """Returns ln(bound / ``delta``) for one pool, or minus infinity if the flip alone meets ``delta``."""
         question = _question(self, flip_probability, epsilon)
         if question.local <= delta:
             return -math.inf
@@ -169,7 +171,7 @@ class ClassRoster:
         return math.log(total / delta) if delta > 0 else math.inf
 
     def delta(self, flip_probability: float, epsilon: float) -> float:
-        """The bound at ``epsilon``."""
+        """Returns the certified bound on the roster's delta at ``epsilon``."""
         question = _question(self, flip_probability, epsilon)
         if question.local == 0:
             return 0.0
@@ -179,7 +181,7 @@ class ClassRoster:
         return self.hit * question.local + (1 - self.hit) * bound + question.added
 
     def _worst(self, question: _Question, enough: float) -> tuple[float, int]:
-        """The largest bound of a pool, and that pool; or any bound of all pools that is at most ``enough``."""
+        """Returns the largest bound of a pool, and that pool. Stops early if a bound for all is at most ``enough``."""
         blocks = [(-question.bound(1, self.size), 1, self.size)]
         while True:
             bound, first, last = heapq.heappop(blocks)
@@ -196,7 +198,7 @@ def _question(roster: ClassRoster, flip_probability: float, epsilon: float) -> _
 
 
 class _Question:
-    """One roster at one flip probability and one epsilon."""
+    """Bounds on delta for the pools of one roster, at a fixed flip probability and epsilon."""
 
     def __init__(self, roster: ClassRoster, flip_probability: float, epsilon: float) -> None:
         self._roster = roster
@@ -210,7 +212,10 @@ class _Question:
         self._tables: dict[tuple[int, int], tuple[npt.NDArray[np.int64], Floats, Floats]] = {}
 
     def bound(self, first: int, last: int) -> float:
-        """Delta of the worst of the pools ``first`` .. ``last``, holding included; at most the local delta."""
+        """Returns a bound on delta for all pools ``first`` .. ``last``, at most the local delta.
+
+        It includes the probability that enough members hold an answer.
+        """
         reports = list(self._reports(last))
         held = math.fsum(weight for _, weight in reports) + TAIL
         if held * self.local <= 2 * TAIL:
@@ -224,7 +229,10 @@ class _Question:
         return min(found, held * self.local)
 
     def _reports(self, pool: int) -> Iterator[tuple[int, float]]:
-        """(largest r, probability) of cells of r ~ Bin(s, pool/s), from h up to where the tail begins."""
+        """Yields (largest r, probability) for each cell of the number of reports r ~ Bin(s, pool/s).
+
+        The cells cover r from h up to where the upper tail is negligible.
+        """
         size, least = self._roster.size, self._roster.holding
         mean = pool
         most = min(size, max(least, math.ceil(mean + half_width(mean * (1 - pool / size), TAIL))))
@@ -236,7 +244,10 @@ class _Question:
                 yield least + min(start + width, law.size) - 1, weight
 
     def _hiders(self, least: int, most: int) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Floats]:
-        """Cells of n: first and last n, and probabilities under Bin(least, 2q); up to what Bin(most, 2q) needs."""
+        """Returns the first value, last value and probability of each cell of n, the number of fair bits.
+
+        The probabilities are those of Bin(least, 2q). The cells extend to the upper tail of Bin(most, 2q).
+        """
         spread = self._hiding * (1 - self._hiding)
         bottom = max(0, math.floor(least * self._hiding - half_width(least * spread, TAIL)))
         top = min(most, math.ceil(most * self._hiding + half_width(most * spread, TAIL)))
@@ -250,7 +261,7 @@ class _Question:
         return starts, ends, np.add.reduceat(law, starts - starts[0])
 
     def _means(self, low: npt.NDArray[np.int64], shares: Floats, reports: list[tuple[int, float]]) -> Floats:
-        """Sum over ``reports`` (r, weight) of weight E_N D, N ~ Bin(r, share), for each cell of n."""
+        """Returns the expected divergence D for each cell of n, over N ~ Bin(r, share) and the (r, weight) pairs."""
         tops, values, whole = self._table(low)
         means = whole * math.fsum(weight for _, weight in reports)
         exact = len(tops)
@@ -262,8 +273,10 @@ class _Question:
         return means
 
     def _table(self, low: npt.NDArray[np.int64]) -> tuple[npt.NDArray[np.int64], Floats, Floats]:
-        """Rows for those n of ``low`` that have laws: the N of their cells and D, padded with the last; and D(n, inf)
-        for all of them."""
+        """Returns the tabulated N, the divergences D(n, N), and D(n, inf) for the values n in ``low``.
+
+        The first two have rows only for n <= ``LARGEST_N``. Short rows repeat their last entry.
+        """
         key = (int(low[0]), int(low[-1]))
         if key not in self._tables:
             for n in low.tolist():
@@ -281,7 +294,10 @@ class _Question:
 
 
 def _cumulated(reports: list[tuple[int, float]], shares: Floats, tops: npt.NDArray[np.int64]) -> tuple[Floats, float]:
-    """Sum over ``reports`` (r, weight) of weight P(Bin(r, share) <= top), shape of ``tops``; and the sum of weights."""
+    """Returns P(N <= top) for each of ``tops``, and the total weight.
+
+    N is a mixture of Bin(r, share) over the (r, weight) pairs in ``reports``.
+    """
     summed, total = np.zeros(tops.shape), 0.0
     sure = shares >= 1  # then every report comes from these members
     inner = np.where(sure, 0.5, shares)
@@ -299,7 +315,7 @@ def _cumulated(reports: list[tuple[int, float]], shares: Floats, tops: npt.NDArr
 
 
 def _mixture(r: npt.NDArray[np.int64], weights: Floats, shares: Floats, counts: npt.NDArray[np.int64]) -> Floats:
-    """Sum over r of weight P(Bin(r, share) = count), shape (shares, counts); ``r`` ascends.
+    """Returns the sum over r of weight P(Bin(r, share) = count), shape (shares, counts); ``r`` ascends.
 
     P(Bin(r, x) = N) is P(Bin(R, x) = N) times C(r, N)/C(R, N) times (1-x)^(r-R), where R is the largest r. So one
     distribution for each share and a product of two matrices are enough.

@@ -1,8 +1,8 @@
-"""The smallest flip probabilities with which rosters hold their target, whoever of their members fails to answer.
+"""Finds the smallest flip probabilities at which rosters meet their target, whichever members fail to answer.
 
 A roster lists s peers. The learner cannot choose which of them answer. If p of them answer, each of the s requests
-finds an answer with probability p/s. Reports leave only if at least h peers have an answer. So at flip probability f
-and target eps
+finds an answer with probability p/s. Peers report only if at least h peers have an answer. So at flip probability f and
+target eps
 
     roster_delta(f) = max over pools p = 1..s and label counts k of
                       sum_{r=h..s} P(Bin(s, p/s) = r) delta_{r,p,k}(eps)
@@ -38,20 +38,20 @@ from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS, TwoClassRos
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
 
-MARGIN = 1e-9  # relative; a plan leaves it free, so that a peer whose libm differs in the last digit agrees
-KEPT_PLANS = 10_000  # of a process; a plan takes some hundred bytes
+MARGIN = 1e-9  # share of delta left unused, so that a peer whose libm differs in the last digit accepts the plan
+KEPT_PLANS = 10_000  # size of the cache in each process; a plan takes a few hundred bytes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RosterPlan:
-    """What the learner signs for one cluster.
+    """Privacy parameters that the learner signs for one cluster.
 
     Args:
         size: s, members of the roster.
         delta: 1/s^2.
-        holding_minimum: h; with fewer peers holding an answer nobody reports.
-        flip_probability: The least, to five significant digits, rounded up.
-        num_classes: K.
+        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
+        flip_probability: The smallest that meets the target, rounded up to five significant digits.
+        num_classes: Number of classes, K.
     """
 
     size: int
@@ -62,19 +62,22 @@ class RosterPlan:
 
 
 def roster_delta(size: int) -> float:
-    """1/s^2.
+    """Returns 1/s^2, the delta for a roster of s members.
 
     Raises:
-        ClusterTooSmall: A cluster of one: delta would be 1, which promises nothing.
+        ClusterTooSmall: A cluster of one: delta would be 1, which guarantees nothing.
     """
     if check_count(size, "cluster_size") < 2:
-        raise ClusterTooSmall("a cluster of 1 hides nobody: its reports would name their label; 2 members or more")
+        raise ClusterTooSmall("a cluster of 1 cannot hide whose label is reported; use 2 members or more")
     return 1 / size**2
 
 
-@lru_cache(maxsize=4096, typed=True)  # each peer asks; typed, since False would be 0.0 to it
+@lru_cache(maxsize=4096, typed=True)  # every peer calls this; typed, so that False does not match a cached 0.0
 def holding_minimum(size: int, tolerated_loss: float) -> int:
-    """ceil((1 - tolerated_loss) s), at least 1; the loss is taken as the decimal number it is written as."""
+    """Returns how many members must hold an answer: ceil((1 - tolerated_loss) s), at least 1.
+
+    The loss is read as the decimal number that it prints as, so binary rounding cannot change the result.
+    """
     check_count(size, "cluster_size")
     if isinstance(tolerated_loss, bool) or not 0 <= tolerated_loss < 1:
         raise ConfigurationError(f"{tolerated_loss} given; at least 0 and below 1 is needed", field="tolerated_loss")
@@ -102,19 +105,19 @@ def roster_profile(
     *,
     num_classes: int = 2,
 ) -> float:
-    """The delta a roster promises at ``epsilon`` against the learner, alone or with mates; see the module.
+    """Returns a roster's delta at ``epsilon`` against the learner and ``colluders`` members.
 
-    Rounded up: up to 1000 members by less than 1e-9 of itself, then by up to 1 %, and above 20,000 by a bound. It takes
-    about 20 ms at s = 100 and 13 s at s = 1000; ``roster_fits`` is faster. For more than two classes it is the
-    certified bound.
+    The result is too large by a relative 1e-9 at most up to 1000 members, and by 1% at most up to 20,000. Larger
+    rosters get a looser bound. It takes about 20 ms at s = 100 and 13 s at s = 1000; ``roster_fits`` is faster. For
+    more than two classes it is the certified bound.
 
     Args:
         size: s, members of the roster.
-        holding_minimum: h; below it nobody reports.
-        flip_probability: f.
+        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
+        flip_probability: Probability f that a label is flipped.
         epsilon: At least 0.
-        colluders: t, mates that work with the learner and follow the protocol.
-        num_classes: K.
+        colluders: t, members that work with the learner and follow the protocol.
+        num_classes: Number of classes, K.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
     return _roster(size, holding_minimum, colluders, num_classes).delta(f, point)
@@ -130,9 +133,9 @@ def roster_fits(
     *,
     num_classes: int = 2,
 ) -> bool:
-    """Whether ``roster_profile`` is at most ``delta``.
+    """Returns whether ``roster_profile`` is at most ``delta``.
 
-    About 10 ms for two classes, and .1 s above 20,000 members; the arguments are those of ``roster_profile``.
+    Takes about 10 ms for two classes, and .1 s above 20,000 members; the arguments are those of ``roster_profile``.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
     return _roster(size, holding_minimum, colluders, num_classes).fits(f, point, check_delta(delta))
@@ -173,20 +176,20 @@ def roster_epsilon(
     *,
     num_classes: int = 2,
 ) -> float:
-    """The least eps, to 1e-6 of itself, at which the roster's delta was evaluated to be at most ``delta``.
+    """Returns the smallest eps at which the roster's delta is at most ``delta``, rounded up by a relative 1e-6.
 
     Never above the local epsilon, which holds at every delta.
 
     Args:
         size: s, members of the roster.
-        holding_minimum: h; below it nobody reports.
-        flip_probability: f.
+        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
+        flip_probability: Probability f that a label is flipped.
         delta: At least 0 and below 1.
-        colluders: t, mates that work with the learner and follow the protocol.
-        num_classes: K; beyond 2 by the certified bound.
+        colluders: t, members that work with the learner and follow the protocol.
+        num_classes: K. For K > 2 the certified bound is used.
 
     Raises:
-        ConfigurationError: An argument out of range.
+        ConfigurationError: An argument is out of range.
     """
     f, target = check_flip(flip_probability, num_classes), check_delta(delta)
     roster = _roster(size, holding_minimum, colluders, num_classes)
@@ -211,13 +214,13 @@ def roster_epsilon(
 
 
 def plan_roster(size: int, target_epsilon: float, tolerated_loss: float, *, num_classes: int = 2) -> RosterPlan:
-    """Returns the plan of one roster: the smallest flip probability that holds (target_epsilon, 1/s^2).
+    """Returns the plan of one roster: the smallest flip probability that meets (target_epsilon, 1/s^2).
 
     Args:
         size: s, number of members.
         target_epsilon: Against the learner alone, above 0.
         tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
-        num_classes: K; beyond 2 by a certified bound.
+        num_classes: K. For K > 2 the certified bound is used.
 
     Raises:
         ConfigurationError: A target that is not positive and finite, or a loss outside [0, 1).
@@ -229,7 +232,7 @@ def plan_roster(size: int, target_epsilon: float, tolerated_loss: float, *, num_
 def plan_rosters(
     sizes: Sequence[int], target_epsilon: float, tolerated_loss: float, *, num_classes: int = 2
 ) -> list[RosterPlan]:
-    """Returns a plan for each size: the smallest flip, to five significant digits, that holds (target_epsilon, 1/s^2).
+    """Returns a plan for each size: the smallest flip, to five significant digits, that meets (target_epsilon, 1/s^2).
 
     The plan of a size does not depend on the others. Together they take much less time: 166 sizes of 21 to 711 members
     about 1.5 seconds. Plans are kept for the next call.
@@ -238,7 +241,7 @@ def plan_rosters(
         sizes: s of each roster, in any order; sizes may repeat.
         target_epsilon: Against the learner alone, above 0.
         tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
-        num_classes: K; beyond 2 by the certified bound.
+        num_classes: K. For K > 2 the certified bound is used.
 
     Raises:
         ConfigurationError: A target that is not positive and finite, or a loss outside [0, 1).
@@ -293,15 +296,15 @@ def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float) -> list[float]:
 def least_roster_flip(
     size: int, holding_minimum: int, epsilon: float, delta: float, colluders: int = 0, *, num_classes: int = 2
 ) -> float:
-    """The smallest flip probability, to five significant digits, at which a roster holds (epsilon, delta).
+    """Returns the smallest flip probability, to five significant digits, at which a roster meets (epsilon, delta).
 
     Args:
         size: s, members of the roster.
-        holding_minimum: h; with fewer peers holding an answer nobody reports.
+        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
         epsilon: Above 0.
         delta: Above 0. A relative ``MARGIN`` of it stays free.
         colluders: t, members that follow the protocol and pass what they see to the learner.
-        num_classes: K; beyond 2 by the certified bound.
+        num_classes: K. For K > 2 the certified bound is used.
     """
     roster, room = _roster(size, holding_minimum, colluders, num_classes), delta * (1 - MARGIN)
     if isinstance(roster, ClassRoster):
@@ -310,9 +313,9 @@ def least_roster_flip(
 
 
 def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:
-    """The least flip of five significant digits, 1e-12 to (K-1)/K, for which ``holds`` was evaluated to be true.
+    """Returns the smallest flip probability of five significant digits, from 1e-12 to (K-1)/K, that passes ``holds``.
 
-    By bisection; ``holds`` must be true from some flip on. At (K-1)/K nothing is told, so it is not asked there.
+    The search bisects, so ``holds`` must be monotone. It is not called for (K-1)/K, where a flip reveals nothing.
     """
     most = largest_flip(num_classes)
     low, high = step_of(1e-12) - 1, step_of(most)
@@ -326,5 +329,5 @@ def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:
 
 
 def next_flip(flip_probability: float, num_classes: int = 2) -> float:
-    """The next larger number of five significant digits, at most (K-1)/K."""
+    """Returns the next larger number of five significant digits, at most (K-1)/K."""
     return min(largest_flip(num_classes), number(step_of(flip_probability) + 1))

@@ -17,13 +17,13 @@ from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsil
 LEAST_FLIP = 1e-12
 LEAST_EPSILON = 1e-9
 PRECISION = 1e-6  # of epsilon, relative
-SECANTS = 6  # evaluations, after which every other one halves the interval
-LONGEST = 0.7  # step of a secant, in the logarithm
+SECANTS = 6  # evaluations after which every second step bisects
+LONGEST = 0.7  # largest secant step, on a log scale
 FIRST_SLOPE = -10.0  # of ln delta against the logarithm of the flip probability or epsilon
 
 
 def least_flip(roster: ClassRoster, epsilon: float, delta: float) -> float:
-    """The smallest flip probability of five significant digits at which ``roster`` holds (epsilon, delta).
+    """Returns the smallest flip probability of five significant digits at which ``roster`` meets (epsilon, delta).
 
     At (K-1)/K the flipped label does not depend on the label, so that always holds.
     """
@@ -42,10 +42,10 @@ def least_flip(roster: ClassRoster, epsilon: float, delta: float) -> float:
 
 
 def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) -> float:
-    """The smallest epsilon, to ``PRECISION``, at which ``roster`` holds ``delta``; at most the local epsilon.
+    """Returns the smallest epsilon, to ``PRECISION``, at which ``roster`` meets ``delta``; at most the local epsilon.
 
     Args:
-        roster: A roster that does not hold ``delta`` at epsilon 0.
+        roster: A roster that does not meet ``delta`` at epsilon 0.
         flip_probability: f, above 0.
         delta: At least 0.
     """
@@ -70,7 +70,7 @@ def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) ->
 
 
 def _usual_pool(roster: ClassRoster) -> int:
-    """Pool that is often the hardest: slightly more members than must have an answer."""
+    """Returns the pool that is often the hardest: slightly more members than must have an answer."""
     return roster.holding + (roster.size - roster.holding) // 4
 
 
@@ -83,7 +83,7 @@ def _least_step(
     failing_pool: Callable[[float], int | None],
     pool: int,
 ) -> int:
-    """Smallest step above the first of ``between`` at which all pools hold. They hold at the second.
+    """Returns the smallest grid step within ``between`` at which all pools meet the target.
 
     Args:
         value: Value of each step; it grows.

@@ -11,7 +11,7 @@ reach only m members, the peer itself included. f is the flip probability, K the
 1. The probes are independent of the selected member. With g(m) the probability that they let the peer report (a
    hypergeometric tail, in which up to d members that are not ready do not count), the peer reports the label of one
    given member with probability g(m)/s, and reports at all with probability a(m) = g(m) m/s.
-2. The report tells most about one of the m members if the others have another label. It then exceeds e^epsilon by
+2. The report reveals most about one of the m members if the others have another label. It then exceeds e^epsilon by
 
        x(m) = g(m)/s [1 - f - e^epsilon q - (m-1)(e^epsilon - 1) q]_+
 
@@ -24,10 +24,10 @@ reach only m members, the peer itself included. f is the flip probability, K the
 4. The roster's own delta (``planning``) counts s requests for labels. A peer that is cut off is one request less. For
    d <= s/4 this lowers the roster's delta by more than ``RESERVE`` of 1/s^2, and if d = 0 one failure stops the round.
 
-What is charged is the part of X above the reserve: nothing at epsilon <= 1 and a tolerated loss of .05, where X is at
-most .02/s^2. Steps 1 to 3 are proved for the reports of the cut-off peers alone. That the sum also covers them together
-with all other reports, and step 4, is not proved but computed: ``tests/accounting/test_probes.py`` enumerates the exact
-distribution of all reports for many such arrangements.
+Only the part of X above the reserve is added to delta. This part is zero at epsilon <= 1 and a tolerated loss of .05,
+where X is at most .02/s^2. Steps 1 to 3 are proved for the reports of the cut-off peers alone. That the sum also covers
+them together with all other reports, and step 4, is not proved but computed: ``tests/accounting/test_probes.py``
+enumerates the exact distribution of all reports for many such arrangements.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ import numpy.typing as npt
 FEW, MORE = 5, 7  # probes of a peer in a cluster of at most LARGE members, and in a larger one
 LARGE = 190
 USUAL_LOSS = 0.05  # share of members that may be missing; each further twentieth takes one more probe
-RESERVE = 0.02  # of 1/s^2; where X is above 0, the least that was computed is .046
+RESERVE = 0.02  # share of 1/s^2; in all computed cases with X > 0, at least .046 was available
 MAX_LOSS_FOR_RESERVE = 0.25
 CELLS = 1024  # numbers of reachable members that are tried; in larger clusters each stands for a few, rounded up
 
@@ -78,7 +78,7 @@ def pass_probability(size: int, holding_minimum: int, reachable: npt.ArrayLike) 
 
 
 def _falling(count: Floats | np.float64, factors: int) -> Floats:
-    """count (count - 1) ... with so many factors; 0 if ``count`` is smaller than their number."""
+    """Returns the falling factorial count (count - 1) ... with ``factors`` factors; 0 if count < factors."""
     product = np.ones_like(count, dtype=float)
     for taken in range(factors):
         product = product * np.maximum(count - taken, 0)
@@ -89,14 +89,14 @@ def _falling(count: Floats | np.float64, factors: int) -> Floats:
 def cut_off_delta(
     size: int, holding_minimum: int, flip_probability: float, epsilon: float, num_classes: int = 2
 ) -> float:
-    """Delta to add to a roster's delta at ``epsilon``, because a learner can cut peers off; see the module.
+    """Returns the delta to add to a roster's delta at ``epsilon``, because a learner can cut peers off; see the module.
 
     Args:
         size: s, members of the roster.
-        holding_minimum: h; with fewer peers holding an answer nobody reports.
-        flip_probability: f.
+        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
+        flip_probability: Probability f that a label is flipped.
         epsilon: At least 0.
-        num_classes: K.
+        num_classes: Number of classes, K.
     """
     missing = size - holding_minimum
     if missing <= 0:
@@ -104,7 +104,7 @@ def cut_off_delta(
     other = flip_probability / (num_classes - 1)
     ratio = math.exp(min(epsilon, 700.0))
     members = np.unique(np.linspace(1, size - 1, min(size - 1, CELLS)).astype(int))
-    last = np.append(members[1:] - 1, size - 1)  # of each cell: g grows with m, and what the report tells falls
+    last = np.append(members[1:] - 1, size - 1)  # end of each cell: g grows with m, and the leak of a report falls
     passes = pass_probability(size, holding_minimum, last)
     tells = np.maximum(1 - flip_probability - ratio * other - (members - 1) * (ratio - 1) * other, 0.0)
     reports = passes * last / size

@@ -1,4 +1,4 @@
-"""What others state or approximate, as columns to compare with. Nothing here is a guarantee of this package."""
+"""Published bounds and approximations, for comparison only. Nothing here is a guarantee of this package."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 def paper_epsilon(*, cluster_size: int, flip_probability: float) -> float:
-    """The statement of arXiv 2110.02159v1 for Algorithm 2, solved for eps: (f s)^(-1/2), at delta = 1/s^2.
+    """Returns the statement of arXiv 2110.02159v1 for Algorithm 2, solved for eps: (f s)^(-1/2), at delta = 1/s^2.
 
     The paper: (eps, 1/s^2)-label DP for eps < 1 when every cluster has s >= 1/(phi eps^2) users, labels being flipped
     with a probability of the order of phi. Constants and logarithms are left out there, so this is an order of
@@ -20,21 +20,21 @@ def paper_epsilon(*, cluster_size: int, flip_probability: float) -> float:
 
 
 def paper_cluster_size(*, epsilon: float, flip_probability: float) -> float:
-    """1/(f eps^2), the size of cluster the same statement asks for.
+    """Returns 1/(f eps^2), the cluster size that arXiv 2110.02159v1 requires; see ``paper_epsilon``.
 
     Raises:
         ConfigurationError: f = 0, or eps not in (0, 1).
     """
     target, f = check_target(epsilon, "epsilon"), check_flip(flip_probability)
     if f == 0 or target >= 1:
-        raise ConfigurationError("the statement is for eps below 1 and a flip above 0", field="epsilon")
+        raise ConfigurationError("the paper's bound needs eps below 1 and a flip probability above 0", field="epsilon")
     return 1 / (f * target**2)
 
 
 def rule_of_thumb_flip(*, cluster_size: int, epsilon: float) -> float:
-    """c ln(s)/(s eps^2), at most 1/2: for sanity checks of a plan, not for planning.
+    """Returns the estimate c ln(s)/(s eps^2), at most 1/2. Use it to sanity-check a plan, not to make one.
 
-    c = 2 covers eps <= 0.5 up to s = 10^5, 3.3 every tabulated eps < 1, 1 eps >= 1.
+    c = 2 covers eps <= 0.5 up to s = 10^5, c = 3.3 covers every tabulated eps < 1, and c = 1 covers eps >= 1.
     """
     size, target = check_count(cluster_size, "cluster_size", least=2), check_target(epsilon, "epsilon")
     constant = 2.0 if target <= 0.5 else 3.3 if target < 1 else 1.0
@@ -42,7 +42,7 @@ def rule_of_thumb_flip(*, cluster_size: int, epsilon: float) -> float:
 
 
 def gaussian_epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
-    """The Gaussian limit, mu = (1-2f)/sqrt(2 s f (1-f)). It under-reports: never publish it as a bound.
+    """Returns epsilon in the Gaussian limit, mu = (1-2f)/sqrt(2 s f (1-f)). It is too small to serve as a bound.
 
     delta(eps) = Phi(mu/2 - eps/mu) - e^eps Phi(-mu/2 - eps/mu) (Balle, Wang 2018).
     """

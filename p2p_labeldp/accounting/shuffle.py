@@ -1,7 +1,7 @@
-"""The shuffle model, to compare with: every flipped label is reported once, by somebody. T = m.
+"""The shuffle model, for comparison: every flipped label is reported once, anonymously, so T = m.
 
-The exact law needs a trusted shuffler. Resampling of the same flips is a post-processing of it (each report picks one
-of the shuffled labels), so its guarantee is never worse, whatever the number of reports from one set of flips.
+This model needs a trusted shuffler. Resampling of the same flips is a post-processing of it (each report picks one of
+the shuffled labels), so its guarantee is never worse, whatever the number of reports from one set of flips.
 
 Published bounds, for any local randomizer with eps0: Feldman, McMillan, Talwar, "Hiding among the clones" (FOCS 2021),
 in closed form (Theorem 3.1) and evaluated (Theorem 3.2 with Lemma 3.5: others are clones with probability e^-eps0).
@@ -20,25 +20,26 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
 def profile(*, cluster_size: int, flip_probability: float, epsilons: Sequence[float]) -> list[Loss]:
-    """delta(eps) of the shuffle, exact, the worst of all label counts and both directions; as in ``resampling``."""
+    """Returns the exact delta(eps) of a shuffle, maximised over label counts and directions; see
+    ``cluster.profile``."""
     cluster = _cluster(cluster_size, flip_probability)
     return [loss_at_epsilon(cluster, epsilon) for epsilon in [check_epsilon(epsilon) for epsilon in epsilons]]
 
 
 def loss(*, cluster_size: int, flip_probability: float, delta: float) -> Loss:
-    """The least eps with delta(eps) <= ``delta``, and where it is attained."""
+    """Returns the smallest eps with delta(eps) <= ``delta``, and where it is attained."""
     return loss_at_delta(_cluster(cluster_size, flip_probability), check_delta(delta))
 
 
 def epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
-    """The least eps with delta(eps) <= ``delta``."""
+    """Returns the smallest eps with delta(eps) <= ``delta``."""
     return loss(cluster_size=cluster_size, flip_probability=flip_probability, delta=delta).epsilon
 
 
 def clones_epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
-    """Hiding among the clones, evaluated: C ~ Bin(s-1, e^-eps0), of whom Bin(C, 1/2) say one. At most the local
+    """Returns the numerical bound of "Hiding among the clones", or the local epsilon if that is smaller.
 
-    value.
+    There are C ~ Bin(s-1, e^-eps0) clones, of which Bin(C, 1/2) output one.
     """
     size, target = check_count(cluster_size, "cluster_size"), check_delta(delta)
     local = local_epsilon(check_flip(flip_probability))
@@ -48,7 +49,7 @@ def clones_epsilon(*, cluster_size: int, flip_probability: float, delta: float) 
 
 
 def clones_closed_form(*, cluster_size: int, flip_probability: float, delta: float) -> float:
-    """Theorem 3.1 of Hiding among the clones; the local value where it does not apply.
+    """Returns the bound of Theorem 3.1 in "Hiding among the clones", or the local epsilon where it does not apply.
 
     eps <= ln(1 + (e^eps0 - 1)/(e^eps0 + 1) (8 sqrt(e^eps0 ln(4/delta))/sqrt(s) + 8 e^eps0/s)) if
     eps0 <= ln(s/(16 ln(2/delta))).

@@ -1,4 +1,4 @@
-"""The least flip for targets against several adversaries, or the least cluster for a flip.
+"""Finds the smallest flip probability that meets several targets, or the smallest cluster for a flip probability.
 
 ``planning`` plans a roster whose members may fail to answer; without a tolerated loss the plan here is for exactly s
 answers from s members.
@@ -21,15 +21,15 @@ LEARNER, LOCAL, COALITION = "learner", "local", "coalition"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
-    """A flip that holds all targets.
+    """A flip probability that meets all targets, and its guarantees.
 
     Args:
-        flip_probability: The least, to five significant digits, rounded up.
+        flip_probability: The smallest, to five significant digits, rounded up.
         epsilon: Evaluated at this flip, against the learner with the colluders planned for; at most the target.
-        delta: At which.
-        local_epsilon: Against the learner with everyone.
+        delta: Delta at which ``epsilon`` holds.
+        local_epsilon: Against the learner with all other members.
         binding: The target that asks for the most flips: ``learner``, ``local`` or ``coalition``.
-        holding_minimum: h, if a loss is tolerated, else None.
+        holding_minimum: h, if a loss is tolerated, otherwise None.
     """
 
     flip_probability: float
@@ -51,21 +51,21 @@ def plan(
     tolerated_loss: float | None = None,
     num_classes: int = 2,
 ) -> Plan:
-    """The least flip that holds every target; see ``Plan``.
+    """Returns the plan with the smallest flip probability that meets every target.
 
     Args:
-        cluster_size: s.
+        cluster_size: Number of members, s.
         target_epsilon: Against the learner alone at ``delta``.
         delta: 1/s^2 if not given.
-        local_target: Against the learner with everyone; not asked for if None.
-        colluders: t mates, following the protocol, that the learner may work with.
-        coalition_target: Against the learner with them, at ``delta``; ``target_epsilon`` if not given. Of no
-            consequence without colluders.
+        local_target: Optional target against the learner with all other members.
+        colluders: t members, following the protocol, that the learner may work with.
+        coalition_target: Against the learner with the colluders, at ``delta``; ``target_epsilon`` if not given. Unused
+            without colluders.
         tolerated_loss: Share of members that may fail to answer; None plans for s answers from s.
-        num_classes: K; beyond 2 by the certified bound, which without a tolerated loss is a roster's that loses nobody.
+        num_classes: K. For K > 2 the certified bound of a roster is used, with h = s if no loss is tolerated.
 
     Raises:
-        ConfigurationError: A target or a share out of range.
+        ConfigurationError: A target or a share is out of range.
         ClusterTooSmall: s = 1 without a delta.
     """
     size = check_count(cluster_size, "cluster_size")
@@ -94,7 +94,7 @@ def plan(
 
 @dataclass(frozen=True, slots=True)
 class _Asked:
-    """One cluster, and at which delta it is asked for."""
+    """A cluster to plan for, and the delta of its targets."""
 
     size: int
     num_classes: int
@@ -129,7 +129,7 @@ class _Asked:
         return self.size if self.holding is None else self.holding
 
     def _holds(self, colluders: int, target: float) -> Callable[[float], bool]:
-        """delta(target) <= delta is sooner evaluated than eps(delta)."""
+        """Returns a test whether a flip probability meets the target. It computes delta, which is faster than eps."""
         room, size = self.delta * (1 - planning.MARGIN), self.size
         if colluders:
             return lambda f: (
@@ -139,19 +139,19 @@ class _Asked:
 
 
 def least_size(*, flip_probability: float, target_epsilon: float, delta: float | None = None, most: int = 10**6) -> int:
-    """The cluster size from which the target holds against the learner: it does, and one member less does not.
+    """Returns a cluster size that meets the target against the learner, while one member fewer does not.
 
     At delta = 1/s^2 a very small cluster can meet a target that a larger one misses, since its delta is large. The
     returned size is above all such gaps that a search by doubling finds.
 
     Args:
-        flip_probability: f.
+        flip_probability: Probability f that a label is flipped.
         target_epsilon: Against the learner.
         delta: 1/s^2 of each size if not given.
         most: The largest size considered.
 
     Raises:
-        ConfigurationError: Not even ``most`` members hold the target.
+        ConfigurationError: Not even ``most`` members meet the target.
     """
     f, target = check_flip(flip_probability), check_target(target_epsilon)
     fixed = None if delta is None else check_delta(delta)
@@ -166,7 +166,9 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
     if local_epsilon(f) <= target:  # whatever the size
         return 1 if fixed is not None else min(2, high)
     if not holds(high):
-        raise ConfigurationError(f"{high} members do not hold eps {target} at this flip", field="flip_probability")
+        raise ConfigurationError(
+            f"even {high} members do not meet epsilon {target}; use a larger flip probability", field="flip_probability"
+        )
     low = high // 2
     while low >= 1 and holds(low):
         low, high = low // 2, low

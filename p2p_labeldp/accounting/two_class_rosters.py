@@ -1,4 +1,4 @@
-"""Delta of a roster with two classes, whoever of it fails to answer: exact values, and quick decisions.
+"""Delta of a two-class roster, whichever members fail to answer: exact values and fast checks.
 
 ``planning`` has the definitions. ``TwoClassRoster.delta`` evaluates the sum over the numbers of reports r, for every
 pool that may be the worst. ``fits`` decides with the bounds of ``roster_blocks``, which takes some milliseconds.
@@ -6,8 +6,8 @@ pool that may be the worst. ``fits`` decides with the bounds of ``roster_blocks`
 The sum is not evaluated for all r. delta_{r,p} grows with r, because leaving out reports is post-processing, and it is
 at most the local delta [1 - f - e^eps f]_+. So every r that is not evaluated lies between two known values.
 
-Above ``LARGEST_BLOCKS`` members rounding would hide the allowed delta. There the exact account of one cluster bounds
-all pools (``TwoClassRoster.bound``), and a plan has up to a third more flips than necessary.
+Above ``LARGEST_BLOCKS`` members rounding would hide the allowed delta. There the exact calculation of one cluster
+bounds all pools (``TwoClassRoster.bound``), and a plan has up to a third more flips than necessary.
 """
 
 from __future__ import annotations
@@ -26,21 +26,21 @@ from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING, deltas_by_count
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
-TAIL = 1e-24  # cut from each distribution, and charged
+TAIL = 1e-24  # mass that is truncated from each distribution and added to delta
 CLOSED = 1 + 1e-10  # bounds whose ratio is below this count as equal
 PRECISE = 0.2  # share of the allowed delta up to which rounding in ``roster_blocks`` is accepted
 EXACT_SIZE = 1000  # above it, exact sums take too long
 LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` takes more than a fifth of 1/s^2
-RARE = 1e-3  # share of the allowed delta that ``bound`` leaves out and charges
+RARE = 1e-3  # share of the allowed delta that ``bound`` spends on each of its two rare events
 LEAST_DELTA = 1e-300
 
 
 class TwoClassRoster:
-    """One roster.
+    """Computes the delta of one roster with two classes.
 
     Args:
-        size: s.
-        holding: h.
+        size: Number of members, s.
+        holding: Minimum number h of members that hold an answer.
         colluders: t, below s.
     """
 
@@ -50,11 +50,14 @@ class TwoClassRoster:
         """Probability that a colluder requests the victim's flipped label."""
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
-        """Whether delta at ``epsilon`` is at most ``delta``."""
+        """Returns whether delta at ``epsilon`` is at most ``delta``."""
         return fit_together([self], [flip_probability], epsilon, [delta])[0]
 
     def delta(self, flip_probability: float, epsilon: float) -> float:
-        """The roster's delta at ``epsilon``, rounded up. Above ``EXACT_SIZE`` members by up to 1 %, or by ``bound``."""
+        """Returns an upper bound on the roster's delta at ``epsilon``.
+
+        Above ``EXACT_SIZE`` members it is up to 1% too large. Above ``LARGEST_BLOCKS`` it comes from ``bound``.
+        """
         local = local_delta(flip_probability, epsilon)
         if local == 0:
             return 0.0
@@ -78,14 +81,14 @@ class TwoClassRoster:
         return high
 
     def bound(self, flip_probability: float, epsilon: float, rare: float) -> float:
-        """Upper bound on delta, by the exact account of one cluster.
+        """Returns the upper bound on delta, by the exact calculation of one cluster.
 
         Pools below p0 have h answers with probability at most ``rare``. For larger ones let the learner see the flipped
         labels of all but p0 members, and which reports are theirs. N ~ Bin(s, p0/s) reports are left, and delta grows
         with N. So N counts as a number that it exceeds with probability at most ``rare``.
 
-        Each member is drawn with 1/s times at most 1 + s/2^64. For s draws this is a factor of 1 + x, x = s^2/2^64. It
-        costs no more than an epsilon that is smaller by 2x, and the factor.
+        Each member is drawn with probability at most (1 + s/2^64)/s. Over s draws this bias is a factor of 1 + x, with
+        x = s^2/2^64. To cover it, delta is evaluated at epsilon - 2x and multiplied by 1 + x.
         """
         local = local_delta(flip_probability, epsilon)
         lowest = roster_blocks.lowest_pools(np.array([self.size]), np.array([self.holding]), np.array([rare]))
@@ -99,7 +102,7 @@ class TwoClassRoster:
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
     def worst_pool(self, flip_probability: float, epsilon: float) -> float:
-        """Largest delta of all pools. Only pools that may be the worst are evaluated to the end."""
+        """Returns the largest delta of all pools. Only pools that may be the worst are evaluated to the end."""
         known = 2 * self.colluders
         pools = [
             _AnsweringPool(self.size, self.holding, pool, known, flip_probability, epsilon)
@@ -121,7 +124,7 @@ class TwoClassRoster:
 def fit_together(
     rosters: Sequence[TwoClassRoster], flips: Sequence[float], epsilon: float, deltas: Sequence[float]
 ) -> list[bool]:
-    """``TwoClassRoster.fits`` for each roster with its flip probability and delta; all have as many colluders."""
+    """Returns ``fits`` for each roster with its flip probability and delta. All need the same number of colluders."""
     fits, room = [False] * len(rosters), [0.0] * len(rosters)
     blocks = []
     for i, (roster, flip, delta) in enumerate(zip(rosters, flips, deltas, strict=True)):
@@ -153,7 +156,7 @@ def fit_together(
 
 
 class _AnsweringPool:
-    """The sum over r for one pool, between two bounds that ``refine`` brings closer together."""
+    """Lower and upper bound on the delta of one pool, a sum over the number r of reports. ``refine`` tightens them."""
 
     def __init__(self, size: int, holding: int, pool: int, known: int, flip_probability: float, epsilon: float) -> None:
         unknown = max(1, pool - known)  # the victim is one of them
@@ -173,7 +176,7 @@ class _AnsweringPool:
         self.lower = 0.0
 
     def refine(self) -> bool:
-        """Evaluates one more r; False if all that have weight are known."""
+        """Evaluates one more number of reports. Returns False if none is left that can tighten the bounds."""
         reports = self._widest_gap()
         if reports is None:
             return False
@@ -194,7 +197,7 @@ class _AnsweringPool:
 
     def _widest_gap(self) -> int | None:
         if not self._known:
-            return self._first + self._weights.size - 1  # all r's at once
+            return self._first + self._weights.size - 1  # the largest r bounds all others
         best, widest = None, 0.0
         for start, stop, below, above in self._runs():
             weights = self._weights[start - self._first : stop + 1 - self._first]

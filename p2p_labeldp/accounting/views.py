@@ -1,12 +1,12 @@
 """Computes one ``Guarantee`` for each adversary, for every report and table.
 
 - ``learner``: the learner alone, at delta (1/s^2 unless given).
-- ``learner+t``: with t mates that follow the protocol and keep query logs. At 1/s^2 it is nearly the local value,
-because a
-  mate asks the victim with probability t/s; unless a delta is given it is stated where it means something, at
-  delta = p (1-f) + 1/s^2, p = 1 - (1-1/s)^t.
-- ``learner+all``: everyone, or one mate that asks everybody: the local value, at delta 0.
-- ``mates``: nothing, by encryption; what the learner publishes is bounded by the coalition's.
+- ``learner+t``: with t members that follow the protocol and keep query logs. One of them asks the victim with
+  probability p = 1 - (1-1/s)^t, about t/s, so epsilon at 1/s^2 is nearly the local one. The default delta is therefore
+  p (1-f) + 1/s^2.
+- ``learner+all``: with all other members, or with one that asks every member: the local epsilon, at delta 0.
+- ``mates``: members without the learner. Labels are encrypted, so they learn nothing from the exchange. The coalition's
+  guarantee covers anything that the learner publishes.
 
 Clusters are disjoint, and a label is in one of them: several clusters cost the worst of them, not the sum.
 """
@@ -45,23 +45,23 @@ def views(
     rounds: int = 1,
     fresh: bool = False,
 ) -> list[Guarantee]:
-    """The guarantee of every view, in the order of the module.
+    """Returns the guarantees against ``learner``, each ``learner+t``, ``learner+all`` and ``mates``, in this order.
 
     Args:
-        cluster_size: s.
-        flip_probability: f.
-        delta: For all views; if not given, 1/s^2 for the learner and the meaningful one for coalitions.
-        colluders: Sizes t of coalitions to state; those that s does not have are left out.
+        cluster_size: Number of members, s.
+        flip_probability: Probability f that a label is flipped.
+        delta: For all views; if not given, 1/s^2 for the learner and p (1-f) + 1/s^2 for coalitions.
+        colluders: Sizes t of coalitions to state; sizes of 0, or of s and more, are left out.
         exchange: ``resample``, or ``permute`` (a trusted shuffler).
-        num_classes: K.
+        num_classes: Number of classes, K.
         reports: r of each round; s if not given.
-        rounds: R.
+        rounds: Number of rounds, R.
         fresh: Whether each round draws new flips.
 
     Raises:
-        ConfigurationError: An argument out of range.
+        ConfigurationError: An argument is out of range.
         ClusterTooSmall: s = 1 without a delta.
-        UnsupportedComposition: A combination that is not accounted: an error, never a guess.
+        UnsupportedComposition: No accountant covers this combination of arguments.
     """
     size = check_count(cluster_size, "cluster_size")
     f = check_flip(flip_probability, num_classes)
@@ -83,12 +83,12 @@ def views(
 def roster_views(
     *, plan: RosterPlan, target_epsilon: float | None = None, colluders: Sequence[int] = (1,)
 ) -> list[Guarantee]:
-    """The views of a planned roster, which hold whoever of it fails to answer.
+    """Returns the guarantees of a planned roster. They hold whichever members fail to answer.
 
     Args:
-        plan: What the learner signed.
-        target_epsilon: Stated for the learner if the roster holds it at 1/s^2, which is sooner told than the least eps.
-        colluders: Sizes of coalitions to state, each at the delta where it means something.
+        plan: The parameters that the learner signed.
+        target_epsilon: Stated for the learner if the roster meets it at 1/s^2. This saves the search for epsilon.
+        colluders: Sizes of coalitions to state, each at its default delta (see the module).
     """
     size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
     if target_epsilon is not None and roster_fits(size, holding, f, target_epsilon, plan.delta, num_classes=classes):
@@ -111,16 +111,16 @@ def roster_views(
 
 
 def roster_method(plan: RosterPlan) -> str:
-    """How a roster's epsilon against the learner alone is known."""
+    """Returns the ``method`` text of a roster's guarantee against the learner alone."""
     kind = "exact: resampling" if plan.num_classes == 2 else f"certified bound: resampling, {plan.num_classes} classes"
     return f"{kind}, {plan.holding_minimum} or more of {plan.size} holding an answer"
 
 
 def worst_of_clusters(guarantees: Iterable[Guarantee]) -> Guarantee:
-    """One view over disjoint clusters: the largest eps and the largest delta hold for everyone."""
+    """Combines the guarantees of disjoint clusters against one adversary, by taking the largest eps and delta."""
     stated = list(guarantees)
     if len({guarantee.view for guarantee in stated}) != 1:
-        raise ConfigurationError("guarantees of one view, and at least one, are needed", field="guarantees")
+        raise ConfigurationError("give at least one guarantee, and the same view in all", field="guarantees")
     return Guarantee(
         view=stated[0].view,
         epsilon=max(guarantee.epsilon for guarantee in stated),
@@ -130,7 +130,7 @@ def worst_of_clusters(guarantees: Iterable[Guarantee]) -> Guarantee:
 
 
 class _Release:
-    """What is released of one cluster."""
+    """The reports of one cluster, with their guarantees against the learner and against coalitions."""
 
     def __init__(
         self, size: int, flip: float, exchange: str, num_classes: int, reports: int | None, rounds: int, fresh: bool
@@ -141,9 +141,11 @@ class _Release:
         self.reports = each if fresh else each * rounds  # memoised flips: one long round
         self.each = each
         if exchange == PERMUTE and (fresh or each != size):
-            raise UnsupportedComposition("a permutation is accounted for one round of s reports from s members")
+            raise UnsupportedComposition(
+                "a permutation can be accounted only with one report per member and without fresh flips"
+            )
         if fresh and num_classes > 2:
-            raise UnsupportedComposition("fresh rounds are accounted for two classes")
+            raise UnsupportedComposition("rounds with fresh flips can be accounted only for two classes")
 
     def learner(self, delta: float) -> Guarantee:
         if self.exchange == PERMUTE:
@@ -185,16 +187,18 @@ class _Release:
 
     @property
     def kind(self) -> str:
-        """``exact``, or ``bound`` for two classes in a cluster that is too large for the exact account."""
+        """``exact``, or ``bound`` for two classes in a cluster that is too large for the exact calculation."""
         reports = None if self.exchange == PERMUTE else self.reports
         large = Cluster(pool=self.size, reports=reports, flip_probability=min(self.flip, 0.5))
         return "exact" if self.num_classes > 2 or is_exact(large) else "bound"
 
     def coalition(self, mates: int, delta: float | None) -> Guarantee:
         if self.fresh or self.each != self.size:
-            raise UnsupportedComposition("coalitions are accounted for rounds of s reports and one set of flips")
+            raise UnsupportedComposition(
+                "coalitions can be accounted only with one report per member and without fresh flips"
+            )
         view = f"learner+{mates}"
-        if self.exchange == PERMUTE:  # mates know their own flips; the shuffler hides the rest
+        if self.exchange == PERMUTE:  # members know their own flips; the shuffler hides the rest
             rest = _Release(self.size - mates, self.flip, PERMUTE, self.num_classes, None, 1, False)
             at = roster_delta(self.size) if delta is None else delta
             found = rest.learner(at)

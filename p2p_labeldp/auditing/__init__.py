@@ -9,7 +9,7 @@ distinguisher      expected distributions, and the event that best separates two
 observations       rounds as arrays, and the interface of engines for audits
 transcripts        rounds from the events of any engine
 conformance        all distribution tests by name, with one verdict and one threshold
-hypothesis_tests   these tests
+hypothesis_tests   the individual distribution tests
 shared_randomness  tests for random choices that peers, clusters, rounds or purposes share
 p_values           p-values that hold for any number of observations
 mechanism          interface of users' mechanisms, and a lower bound for any mechanism

@@ -88,7 +88,7 @@ def audit(
 
     Args:
         draw_ones: Returns T, the number of ones among the reports.
-        cluster_size: s.
+        cluster_size: Number of members, s.
         flip_probability: The stated f. The events are chosen from the distributions that it implies. The bound is valid
             even if the mechanism uses another one.
         trials: Total number of rounds for the bound, half of them with k ones and half with k + 1.
@@ -98,7 +98,7 @@ def audit(
             of ``trials`` / 10 rounds in which all members have label 1.
         delta: Delta of the bound. Default: 1/s^2.
         confidence: Confidence of the bound.
-        ones: k.
+        ones: Number k of members with label 1.
         both_directions: Whether to take the larger bound of both directions, each end at alpha / 4. Otherwise the
             direction with the larger expected bound is chosen before the data, at alpha / 2.
         against_itself: Whether both halves use the same data, as a control. The bound is then expected to be 0.
@@ -163,7 +163,7 @@ def audit_of_rounds(
         flip_probability: The stated f.
         delta: Delta of the bound. Default: 1/s^2.
         confidence: Confidence of the bound.
-        ones: k.
+        ones: Number k of members with label 1.
 
     Raises:
         ConfigurationError: A number is out of range, or one of the two data sets has no complete round.

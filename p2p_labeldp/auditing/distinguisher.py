@@ -36,8 +36,7 @@ NEGLIGIBLE = 1e-30  # relative to the largest: rarer flipped counts change no pr
 
 
 class Direction(StrEnum):
-    """The neighbour that is more likely if the event occurs. The names are those of the two parts of the hockey-stick
-    divergence."""
+    """Direction of the hockey-stick divergence: which of the two neighbours makes the event more likely."""
 
     ADD = "add"  # k ones are more likely than k + 1: few reports are ones
     REMOVE = "remove"  # k + 1 ones are more likely than k: many reports are ones
@@ -101,7 +100,7 @@ def ones_distribution(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TailEvent:
-    """A set of outcomes, chosen before the data, and its probabilities for both neighbours.
+    """An event {T <= t} or {T >= t}, chosen before data are drawn, and its probabilities for both neighbours.
 
     Args:
         ones: k. The neighbours have k and k + 1 ones.
@@ -157,14 +156,14 @@ def best_event(
     """Returns the tail event with the largest expected bound on epsilon for ``trials`` rounds of each neighbour.
 
     Args:
-        cluster_size: s.
-        flip_probability: f.
+        cluster_size: Number of members, s.
+        flip_probability: Probability f that a label is flipped.
         trials: Number of rounds that will be run on each of the two data sets.
         delta: Delta at which epsilon is to be bounded.
         alpha: Allowed error of each of the two Clopper-Pearson ends.
         ones: k. The worst k against the learner is 0 or next to it, or by symmetry s - 1.
         direction: Direction of the event. Default: the one with the larger expected bound, chosen before the data.
-        classes: K.
+        classes: Number of classes, K.
         reports: r. Default: s.
 
     Raises:

@@ -203,8 +203,10 @@ def occupancy_distribution(size: int) -> Reals:
 
 
 def check_reports(found: Findings, part: Rounds) -> None:
-    """Tests that reports equal the flipped labels, that ones are drawn as often as m / s, and that this does not depend
-    on the peer's own bit."""
+    """Tests that reports equal the selected flipped labels, and are one with probability m / s.
+
+    It also tests that a report does not depend on the reporter's own flipped label.
+    """
     if part.reports is None:
         return
     flipped = _flipped_as_seen(part)

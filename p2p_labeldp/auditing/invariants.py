@@ -1,9 +1,9 @@
 """Rules that hold after every round, whatever faults occurred. They are checked on what was observed in the round.
 
-``once`` checks that nothing happened twice. This module checks the rest: the round ended; each accepted report has a
-receipt and a place in the roster; peers answered only requests that they may answer, in time; a report was sent only if
-enough members were ready; and the stated guarantee is that of the roster. Each rule is written from the description of
-the protocol. It uses neither the state machines nor the accountant.
+``no_repeats`` checks that nothing happened twice. This module checks the rest: the round ended; each accepted report
+has a receipt and a place in the roster; peers answered only requests that they may answer, in time; a report was sent
+only if enough members were ready; and the stated guarantee is that of the roster. Each rule is written from the
+description of the protocol. It uses neither the state machines nor the accountant.
 """
 
 from __future__ import annotations
@@ -64,8 +64,10 @@ class RosterSeen:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Given:
-    """An answer that a peer sent: the sealed ``box``, the ``label`` in it, and whether the request named this round and
-    roster."""
+    """An answer that a peer sent, with its sealed label (``box``) and the ``label`` inside.
+
+    ``in_place`` says whether the request named this round and roster.
+    """
 
     peer: Name
     asker: Name
@@ -143,7 +145,7 @@ def broken(seen: Witnessed) -> list[str]:
 
 
 def holding_minimum(size: int, tolerated_loss: float) -> int:
-    """Returns ceil((1 - l) s), with l exactly as its decimal digits say."""
+    """Returns ceil((1 - tolerated_loss) size). The loss is read as an exact decimal number."""
     return -int(-(1 - Fraction(str(tolerated_loss))) * size // 1)
 
 

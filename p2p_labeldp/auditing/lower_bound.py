@@ -28,7 +28,7 @@ from p2p_labeldp.errors import ConfigurationError
 Reals = npt.NDArray[np.float64]
 
 CONFIDENCE = 0.99
-"""Default confidence. At .95, one of forty audits of a mechanism without any difference would give more than 0."""
+"""Default confidence. At 0.95, one in forty audits of a perfectly private mechanism would give a bound above 0."""
 
 
 def clopper_pearson_low(successes: Any, trials: int, alpha: float) -> Reals:
@@ -127,7 +127,8 @@ def lower_bound(*tallies: Tally, delta: float, confidence: float = CONFIDENCE) -
 
 
 def union_bound_alpha(confidence: float, tallies: int = 1) -> float:
-    """Returns the allowed error of each Clopper-Pearson end for this number of tallies. Choose events with it."""
+    """Returns the error probability allowed for each Clopper-Pearson bound, if ``tallies`` events share
+    ``confidence``."""
     return (1.0 - ranges.confidence(confidence)) / (2 * tallies)
 
 

@@ -72,7 +72,7 @@ class Source:
 
     Args:
         mechanism: A mechanism with two classes.
-        cluster_size: s.
+        cluster_size: Number of members, s.
         rng: Random generator of the mechanism. Each call continues it.
     """
 
@@ -162,7 +162,7 @@ def _runs(mechanism: Mechanism, row: Array, rounds: int, rng: np.random.Generato
 
 
 def _outcomes(outputs: Array, label: int, cluster_size: int) -> Array:
-    """Returns the own output and the number of others equal to ``label`` as one number, shape (rows,)."""
+    """Encodes each row as one number: the output of member 0, and how many other outputs equal ``label``."""
     others = np.count_nonzero(outputs[:, 1:] == label, axis=1)
     own: Array = outputs[:, 0].astype(np.int64)
     return np.asarray(own * cluster_size + others)

@@ -69,7 +69,7 @@ def violations(
 
 
 class _Once:
-    """Events of each peer without repetitions."""
+    """The distinct values that each peer recorded for one kind of event."""
 
     def __init__(self) -> None:
         self._said: dict[Name, dict[Hashable, None]] = defaultdict(dict)

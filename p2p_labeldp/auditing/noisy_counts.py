@@ -1,6 +1,6 @@
 """Audits a noisy count whose noise should be at least discrete Laplace noise.
 
-Without the protected label the count is 0, with it 1. The events "at most 0" and "at least 1" tell these apart best if
+Without the protected label the count is 0, with it 1. The events "at most 0" and "at least 1" distinguish these best if
 the noise is right. If shares of it are missing, it has a peak at 0, which the events "0" and "1" find.
 """
 

@@ -1,4 +1,4 @@
-"""Data for an audit: rounds as arrays, and samples of T alone.
+"""Data for an audit: whole rounds as arrays, and samples of T, the number of ones among a round's reports.
 
 ``Rounds`` contains what the observer could see. A simulator shows everything. The events of a run show selected members
 and reports, and so the flipped labels of all members that were selected. Unknown values are -1; an array of which
@@ -35,7 +35,7 @@ class Rounds:
         reports: Labels in the accepted reports.
         clusters: Number of clusters in a round. The number of rows is a multiple of it. With 1, each row is another
             round of the same cluster.
-        classes: K.
+        classes: Number of classes, K.
 
     Raises:
         ConfigurationError: Shapes differ, values are out of range, or all arrays are missing.
@@ -88,11 +88,11 @@ class Rounds:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OnesSample:
-    """Values of T from independent rounds in which ``ones`` members have label 1 and all members reported.
+    """Number T of reported ones in independent rounds, in which ``ones`` members have label 1 and all reported.
 
     Args:
-        cluster_size: s.
-        ones: k.
+        cluster_size: Number of members, s.
+        ones: Number k of members with label 1.
         counts: T of each round, shape (rounds,).
 
     Raises:
@@ -118,7 +118,7 @@ class OnesSample:
 
 
 class DrawsOnes(Protocol):
-    """Function that runs whole rounds and returns only T, as a fast engine can."""
+    """Function that runs whole rounds and returns only the number T of reported ones, as a fast engine can."""
 
     def __call__(self, *, ones: int, rounds: int) -> Array:
         """Returns T of ``rounds`` new independent rounds in which ``ones`` members have label 1, shape (rounds,).

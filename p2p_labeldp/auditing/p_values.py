@@ -159,9 +159,8 @@ def fit(samples: Sequence[Sample]) -> float:
         hits.append(np.cumsum(sample.counts)[t])
     events = np.array(thresholds).T
     chances, seen = np.array(below).T, np.array(hits).sum(axis=0)
-    _, first = np.unique(
-        events, axis=0, return_index=True
-    )  # small clusters have few values, so several levels are the same event: count it once
+    # Small clusters have few values, so several quantiles can be the same event. Count it once.
+    _, first = np.unique(events, axis=0, return_index=True)
     first = first[(chances[first] < 1.0).any(axis=1)]
     return bonferroni(poisson_binomial(int(seen[i]), trials, chances[i]) for i in first)
 

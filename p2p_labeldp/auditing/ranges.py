@@ -46,7 +46,7 @@ def flip(value: float, classes: int = 2) -> float:
 
 
 def cluster(*, cluster_size: int, ones: int, flip_probability: float, classes: int) -> None:
-    """Raises an error if one of the four values is not possible."""
+    """Checks the ranges of a cluster's size, number of ones, flip probability and number of classes."""
     whole("cluster_size", cluster_size, least=1)
     whole("ones", ones, least=0, most=cluster_size)
     flip(flip_probability, classes)

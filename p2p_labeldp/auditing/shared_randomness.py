@@ -30,7 +30,7 @@ def repeated_choices(mates: Array, cluster_size: int) -> float:
     Args:
         mates: Uniform choices among ``cluster_size``, shape (rows, columns); -1 means no choice. Columns are peers and
             rows are rounds, or the other way round.
-        cluster_size: s.
+        cluster_size: Number of members, s.
     """
     rows, columns = _affordable(*mates.shape)
     if columns < 2 or cluster_size < 2:
@@ -76,7 +76,7 @@ def lagged_choices(mates: Array, cluster_size: int, lag: int) -> float:
 
     Args:
         mates: Choices in the order of the peers, shape (n,); -1 means no choice.
-        cluster_size: s.
+        cluster_size: Number of members, s.
         lag: Distance between the compared places.
     """
     if lag >= mates.size or cluster_size < 2:
@@ -90,8 +90,7 @@ def lagged_choices(mates: Array, cluster_size: int, lag: int) -> float:
 
 
 def lagged_events(events: Bools, chance: float, lag: int) -> float:
-    """Tests whether an event of probability ``chance`` depends on the place ``lag`` before it. ``events`` has shape
-    (n,).
+    """Tests whether ``events[i]`` depends on ``events[i - lag]``. Each should be true with probability ``chance``.
 
     Each place is in one pair only, so the pairs are independent: in blocks of 2 ``lag`` places, the first half is
     compared with the second. Another set of pairs starts one lag later.

@@ -37,7 +37,7 @@ def rounds_of_facts(
         labels: True labels by name, if they are known: the same for all runs, or one mapping for each run.
         clusters: Cluster of each peer by name. Without it, the events (joined, committed, accepted) tell a peer's
             cluster, and a selected member is in the cluster of the peer that selected it.
-        classes: K.
+        classes: Number of classes, K.
 
     Raises:
         ConfigurationError: No run has requests or accepted reports, a selected member is in another cluster, or the
@@ -45,7 +45,7 @@ def rounds_of_facts(
     """
     known = [labels] * len(runs) if labels is None or isinstance(labels, Mapping) else labels
     if len(known) != len(runs):
-        raise ConfigurationError(f"{len(known)} given for {len(runs)} runs", field="labels")
+        raise ConfigurationError(f"{len(known)} given for {len(runs)} runs; give one for each run", field="labels")
     seen = [_Run(run, clusters, {} if truth is None else truth) for run, truth in zip(runs, known, strict=True)]
     if not any(run.mates or run.reports for run in seen):
         raise ConfigurationError("no requests and no accepted reports among the events", field="facts")

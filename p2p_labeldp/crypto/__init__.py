@@ -6,12 +6,12 @@ Each standard has one place:
     sealing.py          public-key encryption: HPKE (RFC 9180)
     envelope.py         signed records that can be stored and passed on (after libp2p's RFC 0002)
     secret_sharing.py   Shamir's secret sharing
-    pair_masks.py       masks for sums of vectors: X25519, HKDF-SHA256 and ChaCha20
+    pair_masks.py       masks for sums of vectors: X25519, SHAKE-256 and ChaCha20-Poly1305
     keys.py             the keys of one peer: sign, verify, encrypt and decrypt
     http_signatures.py  HTTP Message Signatures (RFC 9421) with Content-Digest (RFC 9530), in one fixed profile
 
 All functions depend only on their arguments, not on a clock, socket or random source. The exception is ``seal``,
-because the library draws its ephemeral key itself. Only this package imports ``cryptography`` and libsodium.
+because the library draws its ephemeral key itself.
 """
 
 from __future__ import annotations

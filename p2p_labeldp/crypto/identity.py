@@ -69,9 +69,8 @@ def verify(public: bytes, signature: bytes, message: bytes) -> None:
     Raises:
         AuthenticationFailed: The signature is invalid, or ``public`` is no key.
     """
-    if (
-        len(public) != PUBLIC_BYTES or len(signature) != SIGNATURE_BYTES
-    ):  # the Python binding does not check the lengths
+    # The Python binding does not check the lengths.
+    if len(public) != PUBLIC_BYTES or len(signature) != SIGNATURE_BYTES:
         raise AuthenticationFailed(f"key of {len(public)} bytes, signature of {len(signature)}")
     try:
         crypto_sign_open(signature + message, public)

@@ -1,4 +1,4 @@
-"""Secrets that two members share, and what they make of them: masks, and a private channel through the learner.
+"""Secrets that two members share, and what derives from them: masks, and a private channel through the learner.
 
 Each pair of members shares a *pair mask*, which one adds and the other subtracts, so that it is not in the sum. Each
 member also adds an *own mask*, which the learner learns only for members that are summed.
@@ -73,20 +73,20 @@ def tag(secret: bytes, *, info: bytes) -> bytes:
 
 
 def encrypt(secret: bytes, content: bytes, *, info: bytes) -> bytes:
-    """Returns a box that is ``TAG_BYTES`` longer than its content. Each ``info`` may be used for one content only."""
+    """Encrypts ``content``, which adds ``TAG_BYTES``. Never use the same secret and ``info`` for another content."""
     return ChaCha20Poly1305(_derive(secret, info, KEY_BYTES)).encrypt(_NONCE, content, None)
 
 
 def decrypt(secret: bytes, box: bytes, *, info: bytes) -> bytes:
-    """Returns the content of a box.
+    """Decrypts the result of ``encrypt``.
 
     Raises:
-        AuthenticationFailed: The box was changed, or made with another secret or ``info``.
+        AuthenticationFailed: The ciphertext was changed, or made with another secret or ``info``.
     """
     try:
         return ChaCha20Poly1305(_derive(secret, info, KEY_BYTES)).decrypt(_NONCE, box, None)
     except InvalidTag as error:
-        raise AuthenticationFailed("the box does not open") from error
+        raise AuthenticationFailed("the ciphertext was changed, or encrypted with another key") from error
 
 
 def _derive(secret: bytes, info: bytes, length: int) -> bytes:

@@ -20,7 +20,7 @@ PRIME = 65521
 SECRET_BYTES = 32
 DIGITS = 17
 SHARE_BYTES = 2 * DIGITS
-KEPT_WEIGHTS = 16  # sets of holders whose weights a process keeps; a learner joins all secrets of a group with one set
+KEPT_WEIGHTS = 16  # cached sets of holders; a learner reconstructs all secrets of a group from the same set
 
 Numbers = npt.NDArray[np.int64]
 
@@ -41,7 +41,7 @@ def split(secret: bytes, *, holders: int, threshold: int, randomness: bytes) -> 
         raise ConfigurationError(f"{len(secret)} bytes given; {SECRET_BYTES} are needed", field="secret")
     if not 1 <= threshold <= holders < PRIME:
         raise ConfigurationError(
-            f"{threshold} of {holders} given; 1 to all of fewer than {PRIME} are possible", field="threshold"
+            f"{threshold} of {holders} given; 1 <= threshold <= holders < {PRIME} is needed", field="threshold"
         )
     number = int.from_bytes(secret, "big")
     digits = [number // PRIME**place % PRIME for place in range(DIGITS)]
@@ -57,7 +57,7 @@ def evaluate(coefficients: Numbers, *, holders: int) -> Numbers:
 
 
 def join(shares: Mapping[int, bytes]) -> bytes:
-    """Returns the secret from at least as many shares as its threshold, by position.
+    """Reconstructs the secret. ``shares`` maps positions to shares, and needs at least ``threshold`` entries.
 
     Raises:
         MalformedMessage: The shares are not of one secret of 32 bytes.

@@ -1,6 +1,6 @@
 """DP-SGD baseline: multinomial logistic regression with clipped, noisy gradients.
 
-A curator who sees all labels trains the model and releases only the model. ``accounting.subsampled`` computes its
+A curator who sees all labels trains the model and releases only the model. ``accounting.dp_sgd`` computes its
 guarantee. (Abadi et al., "Deep learning with differential privacy", CCS 2016.)
 
 The gradient of one example is the outer product (p - e_y) x^T, so its norm is |p - e_y| |x|. All examples of a batch
@@ -29,13 +29,13 @@ Weights = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DPSGD:
-    """Parameters of the training.
+    """Trains a multinomial logistic regression with DP-SGD.
 
     Args:
         noise_multiplier: Standard deviation of the noise divided by ``clip``, at least 0; 0 is not private.
         clip: Norm to which each example's gradient is clipped, above 0.
         sampling_probability: Probability that an example is in a batch, above 0 and at most 1.
-        steps: T.
+        steps: Number of steps, T.
         learning_rate: Factor of the gradient of the mean loss, above 0.
         l2: Weight of the penalty l2/2 |W|^2, at least 0.
     """
@@ -102,7 +102,7 @@ def with_ones(features: Features) -> npt.NDArray[np.float64]:
 
 
 def residuals(rows: npt.NDArray[np.float64], labels: Labels, weights: Weights) -> npt.NDArray[np.float64]:
-    """Returns p - e_y for each row, shape (n, K)."""
+    """Returns the predicted probabilities minus the one-hot labels, shape (n, K)."""
     logits = rows @ weights.T
     powers = np.exp(logits - logits.max(axis=1, keepdims=True))
     powers /= powers.sum(axis=1, keepdims=True)

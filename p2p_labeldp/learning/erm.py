@@ -24,8 +24,11 @@ Labels = npt.NDArray[np.integer[Any]]
 CORRECTED = "logistic_regression"
 """The only model that a corrected loss can be fitted with. The others learn the noisy labels themselves."""
 LOGISTIC_C = 0.1
-"""A tenth of scikit-learn's default, because some labels are wrong on purpose. With the default configuration and seeds
-100 to 179, the accuracy is .946 on private and .975 on true labels, compared with .941 and .978 at C = 1."""
+"""Inverse strength of the L2 penalty: a tenth of scikit-learn's default, because the labels are noisy.
+
+With the default configuration and seeds 100 to 179, the accuracy is .946 on private and .975 on true labels, compared
+with .941 and .978 at C = 1.
+"""
 
 
 def fit(
@@ -166,4 +169,4 @@ MODELS: dict[str, Callable[[int, int], Any]] = {
     "random_forest": _random_forest,
     "nearest_neighbours": _nearest_neighbours,
 }
-"""From a name to a function of seed and number of rows that creates the classifier."""
+"""Factory for each model name. It takes a seed and the number of rows, and returns an unfitted classifier."""

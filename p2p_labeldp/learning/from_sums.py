@@ -29,7 +29,7 @@ def fit(features: Reals, sums: Reals, *, deviation: float, rng: np.random.Genera
         features: Rows of about norm 1 with a constant column, shape (n, d).
         sums: Shape (K, d); or (1, d), the second of two classes.
         deviation: Standard deviation of the noise of each sum.
-        rng: Draws Z, which hides nothing.
+        rng: Draws Z, which need not be secret.
     """
     inverse, rows = np.linalg.pinv(features.T @ features, hermitian=True), features.astype(np.float32)
 

@@ -1,4 +1,4 @@
-"""Noisy projected SGD in one pass over the data, for amplification by iteration (``accounting.iteration``).
+"""Noisy projected SGD in one pass over the data, for amplification by iteration (``accounting.dp_sgd.iteration``).
 
 Each step is w <- Proj(w - eta (g + Z)). g is the mean gradient of a batch that no other step uses, Z is Gaussian noise
 with standard deviation sigma on each coordinate, and Proj projects onto a ball. Only the last weights are released. The
@@ -31,7 +31,7 @@ from p2p_labeldp.mechanisms.noise_grid import NoiseGrid, enlarged
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProjectedSGD:
-    """Parameters of the training.
+    """Trains a multinomial logistic regression with one pass of noisy projected SGD.
 
     Args:
         noise_scale: sigma, standard deviation of the noise on each coordinate of the mean gradient, at least 0.

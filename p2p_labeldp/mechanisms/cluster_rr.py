@@ -84,7 +84,7 @@ class ClusterRR:
             )
         if self.single_count and self.num_classes != 2:
             raise ConfigurationError(
-                f"given with {self.num_classes} classes; with 2 classes only, one count determines the other",
+                f"given with {self.num_classes} classes; this option needs exactly 2 classes",
                 field="single_count",
             )
 
@@ -103,7 +103,7 @@ class ClusterRR:
         For K = 2 only one count gets noise, with sigma = 1/e1: the same e1 with less noise.
 
         Args:
-            num_classes: K.
+            num_classes: Number of classes, K.
             epsilon: e1 + e2, 1e-6 to 700.
             floor: tau, 0 to 1/K; at 0 every label is redrawn and e2 is not spent.
             noise_share: e1/epsilon, above 0 and below 1.
@@ -135,7 +135,8 @@ class ClusterRR:
 
     @property
     def epsilon(self) -> float:
-        """Upper bound at delta = 0, against an adversary that sees the release and knows all other labels."""
+        """Upper bound on epsilon at delta = 0, against an adversary that sees the release and knows all other
+        labels."""
         return self.epsilon_noise + self.epsilon_redraw
 
     @property

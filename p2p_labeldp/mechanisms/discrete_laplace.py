@@ -20,7 +20,7 @@ from fractions import Fraction
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_SCALE = 10**9
-"""Largest scale, in counts. No cluster has as many members."""
+"""Largest noise scale, in counts. It exceeds the size of any cluster."""
 RESOLUTION = 1 << 40
 """Calculated scales are rounded up to a multiple of 1/RESOLUTION."""
 
@@ -66,13 +66,13 @@ def draw(scale: Fraction, rng: random.Random) -> int:
 
 
 def mass(value: int, scale: Fraction) -> float:
-    """Returns P(value)."""
+    """Returns the probability that noise of this scale equals ``value``."""
     rate = 1.0 / float(scale)
     return math.tanh(rate / 2.0) * math.exp(-rate * abs(value))
 
 
 def variance(scale: Fraction) -> float:
-    """Returns 2 a/(1 - a)^2, in squared counts."""
+    """Returns the variance of the noise, 2 a/(1 - a)^2 with a = e^(-1/scale)."""
     rate = 1.0 / float(scale)
     return 0.5 / math.sinh(rate / 2.0) ** 2 if rate < 1400 else 0.0
 

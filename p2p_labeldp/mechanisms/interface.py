@@ -65,12 +65,12 @@ class LabelMechanism(Protocol):
 
     @property
     def num_classes(self) -> int:
-        """K of the label space, even if some classes have no label."""
+        """Number of classes in the label space, including classes that do not occur."""
         ...
 
     @property
     def epsilon(self) -> float:
-        """Upper bound at delta = 0, for data sets that differ in one label."""
+        """Upper bound on epsilon at delta = 0, for data sets that differ in one label."""
         ...
 
     @property

@@ -1,12 +1,12 @@
 """Log-odds arithmetic, and random events that can be extremely rare.
 
 An event of probability e^-800 cannot be drawn with one comparison: as a double this probability is 0, so the event
-would never occur. A mechanism that has to answer at random with that probability would always tell the truth, and its
-epsilon would silently be infinite. So a rare event is drawn in stages of probability 1/e, which must all occur. Most
-draws end at the first stage.
+would never occur. A mechanism that has to answer at random with that probability would always output the true value,
+and its epsilon would silently be infinite. So a rare event is drawn in stages of probability 1/e, which must all occur.
+Most draws end at the first stage.
 
 All comparisons are between integers, and probabilities are rounded up. Mechanisms draw "answer at random" this way, so
-the rounding adds noise and takes no privacy.
+the rounding adds noise and costs no privacy.
 """
 
 from __future__ import annotations

@@ -1,15 +1,16 @@
-"""Noisy numbers of members of each class in each cluster, which nobody can see without the noise.
+"""Noisy class counts for each cluster, computed so that no party sees the exact counts.
 
 Each member adds a share of the noise to its own label (``noise_shares``). Members add up their values under masks, so
 that only the sums become known. Epsilon holds at delta = 0 against the learner with up to ``colluding_share`` of the
 members, and without a trusted party. A changed label changes two counts by one, each at a cost of 1/scale. With two
 classes only the second class is counted; the first is the rest of the public size.
 
-*Group*: members that make noise for each other. Without ``one_group`` each cluster is a group. With it, all clusters
-are one, and each member adds a share to the counts of all clusters. Malicious peers choose their cluster by stating
-features, so together they could be nearly all others of a small cluster. In one group they remain a small share.
+A *group* is a set of members whose noise shares are added up. Without ``one_group`` each cluster is a group. With it,
+all clusters are one, and each member adds a share to the counts of all clusters. Malicious peers choose their cluster
+by stating features, so together they could be nearly all others of a small cluster. In one group they remain a small
+share.
 
-``release`` computes the sums in one place, as the masks do not change them. ``protocol.summing`` has the protocol.
+``release`` computes the sums directly, because the masks do not change them. ``protocol.summing`` has the protocol.
 """
 
 from __future__ import annotations
@@ -38,15 +39,15 @@ LOSS = COLLUDING = 0.05
 MAX_GROUP = 512
 """Largest group of real peers: masks between all pairs would cost too much in a larger one."""
 FALSE_ALARM = 1e-9
-"""Probability that counts of honest members are taken for false ones."""
+"""Probability that the plausibility check rejects the counts of honest members."""
 
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Numbers that follow from the size of a group.
+    """Thresholds for a group of members whose values are added up under masks.
 
     Args:
-        size: s.
+        size: Number of members, s.
         tolerated_loss: Share of members that may be missing from the sum, at least 0 and below 1.
         colluding_share: Share of members that may be malicious and work with the learner, at least 0 and below 1.
 
@@ -80,19 +81,20 @@ class Group:
 
     @property
     def honest(self) -> int:
-        """h = m - c: so many shares are enough noise."""
+        """Minimum number of honest members in a sum, h = m - c. Their shares alone must give enough noise."""
         return self.minimum - self.colluders
 
     @property
     def quorum(self) -> int:
-        """Confirmations of one list of members. Two lists cannot both have so many."""
+        """Number of members that must confirm the list of summed members. Two different lists cannot both reach it."""
         return (self.size + self.colluders) // 2 + 1
 
     def for_peers(self) -> Group:
         """Returns this group if real peers can add up its values.
 
         Raises:
-            ConfigurationError: It is too large, or the members that are certain to be summed are no quorum.
+            ConfigurationError: The group is too large, or the members that are certain to be summed are fewer than the
+                quorum.
         """
         if self.size > MAX_GROUP:
             raise ConfigurationError(
@@ -111,7 +113,7 @@ class Group:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MaskedCounts:
-    """Parameters of the mechanism.
+    """Mechanism that releases noisy class counts for each cluster, without a curator.
 
     Args:
         num_classes: K, 2 to 256.
@@ -161,7 +163,7 @@ class MaskedCounts:
 
     @property
     def numbers(self) -> int:
-        """Counts of one cluster in a member's vector: those of the last classes."""
+        """Number of counts per cluster in a member's vector: K, or only that of the second class if K = 2."""
         return 1 if self.num_classes == 2 else self.num_classes
 
     @property
@@ -171,15 +173,15 @@ class MaskedCounts:
 
     @property
     def needs_curator(self) -> bool:
-        """False: nobody sees a label or a count without noise."""
+        """False: no party sees a label or a count without noise."""
         return False
 
     def is_one_group(self, peers: int) -> bool:
-        """Whether so many peers form one group over all clusters."""
+        """Whether this number of peers forms one group over all clusters."""
         return peers <= MAX_GROUP if self.one_group is None else self.one_group
 
     def group(self, size: int) -> Group:
-        """Returns the group of so many members."""
+        """Returns the thresholds for a group of ``size`` members."""
         return Group(size, self.tolerated_loss, self.colluding_share)
 
     def groups(self, sizes: Sequence[int]) -> dict[int, Group]:
@@ -288,7 +290,7 @@ class MaskedCounts:
         return drawn[:, 0::2] - drawn[:, 1::2]
 
     def summary(self) -> dict[str, Any]:
-        """Returns the values that do not depend on a group."""
+        """Returns the guarantee and those parameters that do not depend on the group's size."""
         return {
             "epsilon": self.epsilon,
             "delta": 0.0,
@@ -322,5 +324,5 @@ def nearest_distributions(counts: npt.NDArray[np.int64], sizes: npt.NDArray[np.i
 
 
 def _exact(share: float) -> Fraction:
-    """Takes a share as the decimal number that it is written as."""
+    """Converts a float to the exact decimal number that it prints as, for example 0.1 to 1/10."""
     return Fraction(repr(float(share)))

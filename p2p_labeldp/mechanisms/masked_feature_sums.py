@@ -1,4 +1,4 @@
-"""The noisy sum of the features of each class, which nobody can see without the noise.
+"""Noisy sum of the features of each class, computed so that no party sees the exact sum.
 
 Each member turns its standardised features x into integers, g = trunc(1024 x/|x|) with 205 appended for the intercept.
 It puts g into the row of its label, adds a share of discrete Gaussian noise to every number, and all members add up
@@ -41,13 +41,13 @@ def squared_sensitivity(num_classes: int) -> int:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MaskedFeatureSums:
-    """Parameters of the mechanism.
+    """Mechanism that releases the noisy sum of each class's features, without a curator.
 
     Args:
-        num_classes: K.
+        num_classes: Number of classes, K.
         group: All peers.
-        share_variance: v, of each member's noise.
-        epsilon: What the noise of h members guarantees.
+        share_variance: Variance parameter v of each member's noise.
+        epsilon: Epsilon that the noise of h honest members guarantees.
         delta: Delta of this epsilon.
 
     Raises:
@@ -67,7 +67,7 @@ class MaskedFeatureSums:
         """Returns N, the length of a member's vector.
 
         Raises:
-            ConfigurationError: It is too long.
+            ConfigurationError: The length exceeds ``MAX_NUMBERS``.
         """
         numbers = (features + 1) * (1 if self.num_classes == 2 else self.num_classes)
         if numbers > MAX_NUMBERS:

@@ -28,7 +28,7 @@ class NoPrivacy:
 
     @property
     def epsilon(self) -> float:
-        """Infinite."""
+        """Infinity, because the true labels are released."""
         return math.inf
 
     @property
@@ -42,5 +42,5 @@ class NoPrivacy:
         return Released(labels=labels.astype(np.int64), distributions=None, correction=0.0)
 
     def summary(self) -> dict[str, Any]:
-        """Returns the guarantee, which is none."""
+        """Returns the number of classes, with epsilon infinity and delta 0."""
         return {"epsilon": self.epsilon, "delta": 0.0, "num_classes": self.num_classes}

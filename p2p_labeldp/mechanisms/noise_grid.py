@@ -1,4 +1,4 @@
-"""Releases real numbers with Gaussian noise on a public grid, so that their last digits tell nothing.
+"""Releases real numbers with Gaussian noise on a public grid, so that their last digits reveal nothing.
 
 Definition. Let s be the standard deviation of the noise. The grid consists of the multiples of s / 2^24. Real numbers
 are rounded to it towards zero, added up as integers, and get the noise floor(G), G a real Gaussian with a standard
@@ -24,12 +24,12 @@ from p2p_labeldp.randomness import keyed_stream
 Vector = npt.NDArray[np.float64]
 
 LARGEST_SUM = 2**62
-"""Sums stay below it, so that they and the noise fit 64-bit integers."""
+"""Limit on sums, in grid steps, so that a sum with its noise fits into a 64-bit integer."""
 
 
 @dataclass(frozen=True, slots=True)
 class NoiseGrid:
-    """Grid for noise of one standard deviation.
+    """The public grid on which values are released, for noise with a given standard deviation.
 
     Args:
         standard_deviation: Standard deviation of the noise on each coordinate, above 0.
@@ -76,7 +76,7 @@ class NoiseGrid:
 
 
 def enlarged(standard_deviation: float, *, sensitivity: float, rounding: float) -> float:
-    """Standard deviation that protects as well after rounding to the grid as the given one does before.
+    """Returns the larger standard deviation that compensates for the sensitivity added by rounding to the grid.
 
     Args:
         standard_deviation: Standard deviation of the noise, above 0.

@@ -5,7 +5,7 @@ For counts, a *share* is P - P', where P and P' are independent Polya (negative 
     P(k) = (1 - a)^(1/h) a^k (1/h)(1/h + 1)...(1/h + k - 1)/k!,    a = e^(-1/scale)
 
 The sum of h shares is exactly the noise of ``discrete_laplace`` (its characteristic function is the h-th power of a
-share's). More shares only add independent noise. What fewer shares protect is in ``accounting.masked_sums``.
+share's). More shares only add independent noise. The guarantee with fewer shares is in ``accounting.masked_sums``.
 
 For sums of features and of updates, a share is a discrete Gaussian (``accounting.gaussian_shares``).
 
@@ -43,7 +43,7 @@ Words = npt.NDArray[np.uint64]
 
 
 class ExactDistribution(ABC):
-    """A distribution on 0, 1, 2, ... from which words draw without error.
+    """A distribution on 0, 1, 2, ... that is sampled exactly from uniformly random words.
 
     Args:
         bits: Length of a word. Short words let tests reach every branch.
@@ -177,7 +177,8 @@ def check_gaussian_sum(*, members: int, largest: int, variance: int) -> None:
     """Raises ``ConfigurationError`` if these shares cannot be drawn, or the noisy sum could exceed 32 bits."""
     if variance > MAX_SCALE**2:
         raise ConfigurationError(
-            f"too small for {members} peers: their noise would drown every value; choose a larger one", field="epsilon"
+            f"too small for {members} peers: their noise would exceed the largest scale; choose a larger epsilon",
+            field="epsilon",
         )
     if members * largest + 40 * math.sqrt(members * variance) >= 1 << 31:
         raise ConfigurationError(f"{members} given; their sum can exceed 32 bits, so use fewer", field="members")
@@ -185,5 +186,5 @@ def check_gaussian_sum(*, members: int, largest: int, variance: int) -> None:
 
 @lru_cache(maxsize=256)
 def polya(scale: Fraction, shares: int) -> Polya:
-    """Returns ``Polya`` for whole words. A table takes up to a second to make."""
+    """Returns the sampler for 64-bit words. It is cached, because its table takes up to a second to compute."""
     return Polya(scale=scale, shares=shares)

@@ -40,7 +40,7 @@ def uniform(num_classes: int) -> Distribution:
 
 
 def floored(counts: Sequence[int], size: int, floor: Fraction) -> Distribution:
-    """Returns the distribution defined above.
+    """Converts noisy counts to a distribution in which every class has probability at least ``floor``.
 
     Args:
         counts: Noisy count of each class; any integers.

@@ -58,7 +58,7 @@ def redraw_for(epsilon: float, least: float) -> float:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Redraw:
-    """Channel of one cluster.
+    """The redraw mechanism of one cluster: replaces a label by a draw from q with probability lambda.
 
     Args:
         redraw_probability: lambda.
@@ -92,22 +92,19 @@ class Redraw:
 
     @property
     def num_classes(self) -> int:
-        """K."""
+        """Number of classes."""
         return len(self.distribution)
 
     @property
     def epsilon(self) -> float:
-        """Upper bound at delta = 0, given the distribution."""
+        """Upper bound on epsilon at delta = 0, given the distribution."""
         return redraw_epsilon(self.redraw_probability, float(min(self.distribution)))
 
     @property
     def channel(self) -> npt.NDArray[np.float64]:
         """``channel[i, j]`` = P(output j | input i), shape (K, K); rows sum to 1."""
         q = np.array([float(probability) for probability in self.distribution])
-        channel: npt.NDArray[np.float64] = (1.0 - self.redraw_probability) * np.eye(
-            len(q)
-        ) + self.redraw_probability * q
-        return channel
+        return np.asarray((1.0 - self.redraw_probability) * np.eye(len(q)) + self.redraw_probability * q)
 
     def randomize(self, labels: Labels, words: Words) -> Labels:
         """Returns noisy labels in the shape and type of ``labels``, (...,), with one word for each."""

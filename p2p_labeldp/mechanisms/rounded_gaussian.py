@@ -38,10 +38,13 @@ Words = npt.NDArray[np.uint64]
 Doubles = npt.NDArray[np.float64]
 
 SCALE_BITS = 24
-"""log2 of S. An update's coordinates span thousands of steps even at noise multiplier 100 and 3 million dimensions."""
+"""Base-2 logarithm of the noise's standard deviation, in grid steps.
+
+An update's coordinates span thousands of steps even at noise multiplier 100 and 3 million dimensions.
+"""
 
 SMALLEST_DRAW = 1024
-"""Values that are drawn at least, so that the time of a single value is hidden among others."""
+"""Minimum number of values per draw, so that the time taken by a single value is hidden among others."""
 
 _CHUNK = 1 << 14
 """Values that are handled at once, so that intermediate arrays stay in the processor's cache."""
@@ -111,7 +114,7 @@ class RoundedGaussian:
         return x, rest, layer
 
     def _accepted(self, undecided: Words, words: Callable[[int], Words]) -> npt.NDArray[np.bool_]:
-        """Decides about the words whose x is not certainly below f or not certainly uniform."""
+        """Runs the full acceptance test for words that the fast test in ``_draw`` left undecided."""
         x, rest, layer = self._positions(undecided)
         layer &= _LAYERS - 1
         width = self.widths[layer]
@@ -196,5 +199,5 @@ class RoundedGaussian:
 
 @cache
 def standard() -> RoundedGaussian:
-    """The sampler with S = 2^24. Its tables take some 20 ms, once a process."""
+    """Returns the sampler with standard deviation 2^24. Its tables take about 20 ms, once per process."""
     return RoundedGaussian()

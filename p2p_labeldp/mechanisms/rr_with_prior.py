@@ -38,7 +38,7 @@ _ROUNDING = Fraction(1, 10**15)  # upper bound on the relative error of 1/(e^eps
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RRWithPrior:
-    """Parameters of the mechanism.
+    """Randomized response among the labels that are most likely under a public prior.
 
     Args:
         num_classes: K, 2 to 256.

@@ -46,7 +46,7 @@ class OneStageRR:
     def __post_init__(self) -> None:
         if self.counts.num_classes != self.told.num_classes:
             raise ConfigurationError(
-                f"{self.counts.num_classes} and {self.told.num_classes} given; the same number is needed",
+                f"{self.counts.num_classes} and {self.told.num_classes} given; counts and labels need the same number",
                 field="num_classes",
             )
 
@@ -60,12 +60,12 @@ class OneStageRR:
 
     @property
     def num_classes(self) -> int:
-        """K."""
+        """Number of classes."""
         return self.told.num_classes
 
     @property
     def epsilon(self) -> float:
-        """Upper bound at delta = 0."""
+        """Upper bound on epsilon at delta = 0."""
         return self.counts.epsilon_noise + self.told.epsilon
 
     @property

@@ -58,7 +58,7 @@ class UniformRR:
 
     @property
     def epsilon(self) -> float:
-        """Upper bound at delta = 0, against an adversary that knows which noisy label is whose."""
+        """Upper bound on epsilon at delta = 0, against an adversary that knows which noisy label is whose."""
         return self._redraw.epsilon
 
     @property

@@ -56,7 +56,7 @@ KEPT_BLOCKS = 256  # blocks of 8 KiB in the cache: three streams of 20,000 peers
 
 
 class Stream(IntEnum):
-    """Second half of a Philox key; see the table above."""
+    """Purpose of a stream of random words, used as the second half of its Philox key. The module lists the streams."""
 
     IDENTITY = 1
     TIMING = 2
@@ -108,7 +108,7 @@ def _block(seed: int, stream: int, number: int) -> npt.NDArray[np.uint64]:
 def words(seed: int, stream: int, start: int, count: int) -> npt.NDArray[np.uint64]:
     """Returns the words of peers ``start`` to ``start + count - 1``, shape (count, 4).
 
-    ``integers`` over the full range returns the raw words, four times as fast as ``random_raw``, which holds no list.
+    ``integers`` over the full range returns the raw words, four times as fast as ``random_raw``.
     """
     generator = np.random.Generator(_philox(seed, stream, start))
     raw = generator.integers(0, MAX_SEED, size=WORDS_PER_PEER * count, dtype=np.uint64, endpoint=True)
@@ -206,13 +206,13 @@ class Replay:
         return np.random.Generator(_philox(self.seed, Stream.CENTRAL + number, 0))
 
     def probes(self, *, round_id: bytes, roster: bytes) -> random.Random:
-        return random.Random(word(self.seed, Stream.PROBES, self.ordinal, 0))  # noqa: S311  # a study is replayable
+        return random.Random(word(self.seed, Stream.PROBES, self.ordinal, 0))  # noqa: S311  a seeded run is replayable
 
     def report_delay(self) -> float:
         return word(self.seed, Stream.TIMING, self.ordinal, 0) / 2**64
 
     def gossip(self) -> random.Random:
-        return random.Random(word(self.seed, Stream.GOSSIP, self.ordinal, 0))  # noqa: S311  a study is replayable
+        return random.Random(word(self.seed, Stream.GOSSIP, self.ordinal, 0))  # noqa: S311  a seeded run is replayable
 
     def identity(self) -> bytes:
         return _words_of(self.seed, Stream.IDENTITY, self.ordinal).tobytes()
@@ -236,11 +236,8 @@ class Secret:
 
     def _mac(self, purpose: str, *parts: bytes) -> bytes:
         message = hmac.new(self._secret, digestmod=hashlib.sha256)
-        for part in (
-            b"p2p-labeldp coin",
-            purpose.encode(),
-            *parts,
-        ):  # lengths keep lists apart
+        # Each part is preceded by its length, so that different lists give different messages.
+        for part in (b"p2p-labeldp coin", purpose.encode(), *parts):
             message.update(len(part).to_bytes(4, "big"))
             message.update(part)
         return message.digest()
@@ -282,7 +279,7 @@ def replay(seed: int, ordinal: int, round_number: int = 0) -> Replay:
 def probes(choices: Randomness, *, round_id: bytes, roster: bytes) -> random.Random:
     """Returns the generator that chooses which members a peer probes: the same one after a restart.
 
-    An implementation of ``Randomness`` for version 0.1 has no method for it; then its generator for gossip serves.
+    An implementation of ``Randomness`` for version 0.1 has no method for it. Its gossip generator is then used.
     """
     own = getattr(choices, "probes", None)
     found: random.Random = choices.gossip() if own is None else own(round_id=round_id, roster=roster)
@@ -294,7 +291,7 @@ def curator(seed: int | None) -> random.Random:
     seed."""
     if seed is None:
         return random.SystemRandom()
-    return random.Random(word(check_seed(seed), Stream.CURATOR, 0, 0))  # noqa: S311  a study is replayable
+    return random.Random(word(check_seed(seed), Stream.CURATOR, 0, 0))  # noqa: S311  a seeded run is replayable
 
 
 def secure() -> Secret:
@@ -324,7 +321,7 @@ class ShareWords:
 
     Args:
         seed: Seed of the run; None takes words from the operating system.
-        round_number: Another round has other words.
+        round_number: Number of the round. Each round has its own words.
         first: Number of the peer that counts as peer 0 here.
     """
 
@@ -364,7 +361,7 @@ class _KeyedShareWords(ShareWords):
 def own_share_words(choices: Randomness, *, label_id: str, round_id: bytes, roster: bytes) -> ShareWords:
     """Returns the words of one peer's noise share, as those of peer 0.
 
-    A deployed peer has other noise in each roster: two sums with the same noise would differ by exact values.
+    A deployed peer uses new noise for each roster. Otherwise the noise would cancel in the difference of two sums.
     """
     if isinstance(choices, Replay):
         return ShareWords(choices.seed, choices.round_number, first=choices.ordinal)

@@ -1,7 +1,7 @@
 """NumPy generator whose random bits derive from a secret key.
 
-NumPy's own bit generators can be reconstructed from their output, and a released vector is a lot of output. Here nobody
-without the key can predict a bit from the others. The same key gives the same bits. Each key has two streams:
+NumPy's own bit generators can be reconstructed from their output, and a released vector is a lot of output. Here
+predicting a bit from the others requires the key. The same key gives the same bits. Each key has two streams:
 
 - ``generator`` gives NumPy single words, for any of its distributions: SHAKE-256 of the key and a block counter
   (FIPS 202). NumPy calls a Python function for each word, which takes some 0.5 us.

@@ -53,7 +53,7 @@ ROUND_SECONDS, ROUND_SECONDS_A_PEER = 60.0, 0.3
 """Longest duration of a round, in seconds. It is long because a peer that is late on a busy computer would be missing
 in the model. A peer that is gone delays one round only."""
 POLLS_A_SECOND = 200.0
-"""Polls of all peers together, on the engine where polls cost CPU time."""
+"""Target rate of polls of all peers together, per second, on the processes engine, where polls cost CPU time."""
 VIRTUAL_POLL_SECONDS = 0.5
 
 

@@ -19,10 +19,12 @@ MAX_DIMENSION = 1 << 16  # then a typical coordinate is four steps of the grid; 
 
 
 def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Updates:
-    """Returns the settings to plan with: without a projection of their own, and with room for noise in integers.
+    """Checks the settings for masked updates, and returns those with which the noise is planned.
+
+    The projection becomes ``max_radius``. Epsilon and delta are reduced by the allowance for discrete noise.
 
     Raises:
-        ConfigurationError: The engine or a setting does not go with masks.
+        ConfigurationError: The engine or a setting cannot be combined with masks.
     """
     if engine == "processes" or (engine == "virtual" and peers > MAX_GROUP):
         raise ConfigurationError(
@@ -37,7 +39,7 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
     for name in ("budget", "projection"):
         if getattr(chosen, name) is not None:
             raise ConfigurationError(
-                f"is for single reports, and under masks there are none; add --set updates.{name}=none",
+                f"applies only to updates without masks; add --set updates.{name}=none",
                 field=f"updates.{name}",
             )
     slack = _slack(chosen, dimension)
@@ -48,7 +50,7 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
 
 
 def average_of(config: Config, planned: Rounds, *, dimension: int, sigma: float) -> MaskedAverage:
-    """Returns the mechanism in which the shares of the honest summed peers are as good as noise of ``sigma``."""
+    """Returns the masked mechanism whose honest noise shares protect as well as Gaussian noise of ``sigma``."""
     keys = {key: f"mechanism.{key}" for key in ("tolerated_loss", "colluding_share")}
     with renaming_field(keys | {"epsilon": "updates.central_epsilon", "members": "data.peers"}):
         group = Group(planned.population, config.mechanism.tolerated_loss, config.mechanism.colluding_share)
@@ -63,7 +65,7 @@ def average_of(config: Config, planned: Rounds, *, dimension: int, sigma: float)
 
 
 def guarantees(central: Central, average: MaskedAverage, chosen: Updates) -> tuple[Central, Masks]:
-    """Returns the central guarantee of noise in integers, and against whom it holds."""
+    """Returns the central guarantee, with the allowance for discrete noise added, and its limits on colluders."""
     alone = gaussian_shares.epsilon(
         chosen.delta,
         squared_norm=chosen.rounds * GRID**2,

@@ -28,7 +28,7 @@ class Central(msgspec.Struct, frozen=True, kw_only=True):
     peer."""
 
     epsilon: float
-    """Upper bound at ``delta``; infinite without noise."""
+    """Upper bound on epsilon at ``delta``; infinite without noise."""
     delta: float
     """Delta for which ``epsilon`` holds."""
     method: str
@@ -36,7 +36,7 @@ class Central(msgspec.Struct, frozen=True, kw_only=True):
     sigma: float
     """Standard deviation of the noise on each coordinate of the average."""
     noise_multiplier: float
-    """sigma q N / rho."""
+    """Standard deviation of the noise on the sum, divided by the clipping norm: sigma q N / rho."""
     target_epsilon: float
     """Target for epsilon."""
     honest_sigma: float
@@ -49,11 +49,11 @@ class Local(msgspec.Struct, frozen=True, kw_only=True):
     """Guarantee against the learner, which sees whose report is whose, for the peer that reported most often."""
 
     epsilon: float
-    """Total epsilon of that peer."""
+    """Total epsilon of the peer that reported most often."""
     epsilon_report: float
     """Epsilon of one report, for direction and length."""
     participations: int
-    """Number of reports of that peer."""
+    """Largest number of reports of one peer."""
     participations_mean: float
     """Mean number of reports of all peers."""
     budget: float | None
@@ -61,7 +61,7 @@ class Local(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Reconstruction(msgspec.Struct, frozen=True, kw_only=True):
-    """Bound on how well an adversary with all reports of that peer can guess the direction of its update."""
+    """Bound on guessing the direction of an update from all reports of the peer that reported most often."""
 
     breach_distance: float
     """Largest distance of a successful guess."""
@@ -85,7 +85,7 @@ class Masks(msgspec.Struct, frozen=True, kw_only=True):
     share_variance: int
     """Variance of a peer's noise, for updates of norm 1024."""
     epsilon_with_all: float
-    """Upper bound against the learner with more peers, at the same delta: that of a peer's own noise."""
+    """Epsilon, at the same delta, if more than ``colluders`` peers collude. It relies on a peer's own noise only."""
 
 
 class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -94,7 +94,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     engine: str
     """Engine that ran the rounds."""
     peers: int
-    """N."""
+    """Number of peers."""
     model: str
     """Name of the model."""
     dimension: int
@@ -130,7 +130,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     complete: bool = True
     """Whether all rounds finished."""
     masks: Masks | None = None
-    """Only with ``updates.masked``; otherwise left out of the JSON."""
+    """Guarantees against colluding peers. Set only with ``updates.masked``, and otherwise left out of the JSON."""
 
 
 def to_json(result: FederatedResult) -> str:

@@ -92,7 +92,7 @@ def test_one_member_is_enough_where_its_own_flip_holds_the_target():
 
 
 def test_a_target_no_size_holds_is_refused():
-    with pytest.raises(ConfigurationError, match="members do not hold"):
+    with pytest.raises(ConfigurationError, match="members do not meet"):
         least_size(flip_probability=0.001, target_epsilon=0.1, most=200)
 
 

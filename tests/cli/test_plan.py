@@ -106,7 +106,7 @@ def test_table_has_the_same_numbers(capsys):
         (["--cluster-size", "9", "--epsilon", "1", "--tolerated-loss", "nan"], "--tolerated-loss: nan given"),
         (["--flip", "nan", "--epsilon", "1"], "--flip: nan given; 0 to 0.5"),
         (["--flip", "0.6", "--epsilon", "1"], "--flip: 0.6 given"),
-        (["--flip", "0", "--epsilon", "1"], "--flip: 1000000 members do not hold"),
+        (["--flip", "0", "--epsilon", "1"], "--flip: even 1000000 members do not meet"),
         (["--flip", "0.1", "--epsilon", "1", "--delta", "2"], "--delta: 2.0 given"),
         (
             ["--flip", "0.1", "--epsilon", "1", "--colluders", "1"],

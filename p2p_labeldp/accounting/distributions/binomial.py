@@ -1,8 +1,8 @@
 """Binomial probabilities with NumPy alone, over all counts or in a window whose omitted mass is bounded.
 
-A peer evaluates its roster in a process that has no SciPy (it would cost memory a thousand times over), so this is done
-here. Every value is a positive product, never a difference: relative precision is about n 1e-16 down to the smallest
-doubles, and beyond them with a scale.
+Peers check their rosters without SciPy, which would cost memory in each of a thousand processes. Every value is a
+positive product, never a difference: relative precision is about n 1e-16 down to the smallest doubles, and beyond them
+with a scale.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ import numpy.typing as npt
 
 Floats = npt.NDArray[np.float64]
 LOG_ZERO = -1e290
-TABLE = 1024  # factorials up to here: three times as fast as deviances, and still good to 1e-12
-LOG_SCALE = 450 * math.log(2)  # where both factors of a product carry 2^450, values down to 1e-440 keep their digits
+TABLE = 1024  # largest n that uses a table of factorials: three times as fast as deviances, and accurate to 1e-12
+LOG_SCALE = 450 * math.log(2)  # with both factors scaled by 2^450, products down to 1e-440 stay accurate
 
 
 @lru_cache(maxsize=8)
@@ -27,12 +27,12 @@ def _log_factorials_up_to(power: int) -> Floats:
 
 
 def log_factorials(n: int) -> Floats:
-    """ln i! for i = 0 .. n, shape (n + 1,)."""
+    """Returns ln i! for i = 0 .. n, shape (n + 1,)."""
     return _log_factorials_up_to(max(8, (n - 1).bit_length() if n else 0))[: n + 1]
 
 
 def half_width(variance: float, tail: float) -> float:
-    """x such that a sum of independent variables in [0, 1] is x above its mean with probability at most ``tail``.
+    """Returns a margin x for a sum S of independent variables in [0, 1], such that P(S - ES >= x) <= ``tail``.
 
     Bernstein: P(S - ES >= x) <= exp(-x^2 / (2 (v + x/3))). By symmetry the same x bounds the other side. ``tail`` = 0
     gives infinity.
@@ -44,8 +44,10 @@ def half_width(variance: float, tail: float) -> float:
 
 
 def window(n: int, low_mean: float, high_mean: float, variance: float, tail: float) -> tuple[int, int]:
-    """Counts [low, high] of 0..n that a sum leaves on either side with probability at most ``tail``, for every mean
-    from ``low_mean`` to ``high_mean`` and every variance up to ``variance``."""
+    """Returns a window [low, high] within 0..n. The sum falls outside with probability at most ``tail`` on each side.
+
+    This holds for every mean from ``low_mean`` to ``high_mean`` and every variance up to ``variance``.
+    """
     width = half_width(variance, tail)
     if width == math.inf:
         return 0, n
@@ -53,7 +55,7 @@ def window(n: int, low_mean: float, high_mean: float, variance: float, tail: flo
 
 
 def pmf(n: int, probability: float, low: int, high: int, log_scale: float = 0.0) -> Floats:
-    """e^log_scale P(Bin(n, probability) = i) for i = low .. high, shape (high - low + 1,)."""
+    """Returns e^log_scale P(Bin(n, probability) = i) for i = low .. high, shape (high - low + 1,)."""
     counts = np.arange(low, high + 1)
     law: Floats
     if n == 0 or probability in (0.0, 1.0):
@@ -68,11 +70,11 @@ def pmf(n: int, probability: float, low: int, high: int, log_scale: float = 0.0)
 
 
 def log_pmf(n: int, probability: float | Floats, counts: int | npt.NDArray[np.int64]) -> Floats:
-    """ln P(Bin(n, probability) = count), broadcast over probabilities inside (0, 1) and counts in 0 .. n.
+    """Returns ln P(Bin(n, probability) = count), broadcast over probabilities inside (0, 1) and counts in 0 .. n.
 
-    By deviances (C. Loader, "Fast and accurate computation of binomial probabilities", 2000): with factorials n = 10^6
-    would cost seven of sixteen digits. The deviance of x at mean m is m ((1+d) ln(1+d) - d), d = (x-m)/m, good to
-    |x - m| 1e-16.
+    Uses deviances (C. Loader, "Fast and accurate computation of binomial probabilities", 2000): with factorials
+    n = 10^6 would cost seven of sixteen digits. The deviance of x at mean m is m ((1+d) ln(1+d) - d), d = (x-m)/m, good
+    to |x - m| 1e-16.
     """
     hits = np.asarray(counts, dtype=np.float64)
     misses = n - hits
@@ -85,7 +87,7 @@ def log_pmf(n: int, probability: float | Floats, counts: int | npt.NDArray[np.in
 
 
 def _deviance(x: Floats, mean: Floats) -> Floats:
-    """x ln(x/mean) + mean - x; at x = 0 it is the mean."""
+    """Returns x ln(x/mean) + mean - x; at x = 0 it is the mean."""
     d = (x - mean) / mean
     if x.ndim == 0:
         return mean * ((1 + d) * np.log1p(d) - d) if x > 0 else mean * 1.0
@@ -100,7 +102,7 @@ _SMALL_ERRORS = np.array(
 
 
 def _stirling_error(n: float | Floats) -> Floats:
-    """ln n! less Stirling's (n + 1/2) ln n - n + ln(2 pi)/2, for whole n."""
+    """Returns the error of Stirling's formula, ln n! - ((n + 1/2) ln n - n + ln(2 pi)/2), for integer n."""
     whole = np.asarray(n, dtype=np.float64)
     if whole.ndim == 0 and whole < 16:
         return np.asarray(_SMALL_ERRORS[int(whole)])
@@ -114,14 +116,14 @@ def _stirling_error(n: float | Floats) -> Floats:
 
 
 def pmf_by_share(n: int, pool: int, shares: tuple[int, int], counts: tuple[int, int], log_scale: float = 0.0) -> Floats:
-    """e^log_scale P(Bin(n, m/pool) = t), row m = shares[0] .. shares[1], column t = counts[0] .. counts[1].
+    """Returns e^log_scale P(Bin(n, m/pool) = t), row m = shares[0] .. shares[1], column t = counts[0] .. counts[1].
 
     Shares 0 and ``pool`` are the point masses at 0 and n.
     """
     m = np.arange(shares[0], shares[1] + 1, dtype=np.float64)
     t = np.arange(counts[0], counts[1] + 1)
     logs = log_factorials(n)
-    with np.errstate(divide="ignore"):  # ln 0 at the two ends; times a count of 0 it must be 0, so it is finite
+    with np.errstate(divide="ignore"):  # ln 0 at both ends becomes a finite number, so that 0 ln 0 = 0
         log_hit = np.maximum(np.log(m / pool), LOG_ZERO)
         log_miss = np.maximum(np.log1p(-m / pool), LOG_ZERO)
     exponent = np.multiply.outer(log_hit, t.astype(np.float64))

@@ -1,30 +1,33 @@
-"""The worst of all label counts without evaluating them all: branch and bound, for clusters beyond tables.
+"""Branch and bound search for the worst label count, for clusters that are too large to evaluate every count.
 
-A block of label counts k = low .. high has ``low`` others that are ones in all of it, p - 1 - high that are zeros in
-all of it, and w = high - low whose label depends on k. **Bound.** For every k of the block
+Consider a block of label counts k = low .. high. Throughout the block, ``low`` other members have label one and
+p - 1 - high have label zero. The labels of the remaining w = high - low depend on k. **Bound.** For every k of the
+block
 
     delta_k(eps; r, p) <= E_{rho, N} [ delta_low(eps; N, p - rho) ],   rho ~ Bin(w, 1 - 2f),  N ~ Bin(r, (p - rho)/p),
 
-where on the right stand ``low`` ones, p - 1 - high zeros, and w - rho people who tell a fair bit.
+where the pool on the right has ``low`` ones, p - 1 - high zeros, and w - rho members that output a fair bit.
 
-*Proof.* Randomized response is: with probability 2f a fair bit, else the truth. Let the learner also see which of the w
-people told the truth (rho of them), what they told, and which of the r reports are theirs. More information never
-lowers a hockey-stick divergence. None of it depends on the victim's label, and given it, the N other reports are
-independent draws from the pool of p - rho whose histogram the right side describes; their number of ones is sufficient.
+*Proof.* Randomized response outputs a fair bit with probability 2f, and otherwise the true label. Let the learner also
+see which of the w members output their true label (rho of them), these labels, and which of the r reports are theirs.
+More information never lowers a hockey-stick divergence. None of it depends on the victim's label, and given it, the N
+other reports are independent draws from the pool of p - rho whose histogram the right side describes; their number of
+ones is sufficient.
 
-The right side grows with rho (reveal one more person) and with N (leaving reports out is post-processing). So it is at
+The right side grows with rho (reveal one more member) and with N (leaving reports out is post-processing). So it is at
 most its value at rho_max and N_max plus the probability of exceeding either, for which Bernstein's inequality is used.
-A block whose bound is no worse than what has been found is done; others are cut, and a block of one is the exact
-value.
+A block whose bound is no worse than the worst value found so far is done. Other blocks are split, and a block of one
+count is evaluated exactly.
 
-For a permutation nothing but rho is random: delta_k(eps; p) <= E_rho [ delta_low(eps; p - rho) ].
+For a permutation only rho is random: delta_k(eps; p) <= E_rho [ delta_low(eps; p - rho) ].
 
-Where f is near 1/2 few are truthful, rho is far below any quantile of use, and all counts are nearly alike. There the
-expectation over rho is bounded cell by cell (``cells``): rho in (x, y] counts as y, with its probability.
+Where f is near 1/2 few members output their true label, rho is usually far below rho_max, and all counts are nearly
+alike. There the expectation over rho is bounded cell by cell (``cells``): rho in (x, y] counts as y, with its
+probability.
 
-Directions: ``add`` over all k is both directions over all k (``resampling``). Blocks grow in proportion to their
-distance from the ends, where the worst count usually is, so some fifty laws settle a million counts; the block with the
-largest bound is cut next.
+Direction ``add`` over all k covers both directions (see ``cluster``). The worst count is usually near 0 or p - 1, so
+blocks grow in proportion to their distance from these ends. About fifty distributions then cover a million counts. The
+block with the largest bound is split next.
 """
 
 from __future__ import annotations
@@ -41,14 +44,14 @@ from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, hal
 from p2p_labeldp.accounting.distributions.lower_tail import Mixture, TailBlock, walk
 from p2p_labeldp.accounting.distributions.reported_ones import coefficients
 
-TIE = 1e-9  # relative: values that differ by less are one value, reached by two counts
-BUDGET = 350  # laws walked; then the largest bound is returned, above the largest value by what is still open
+TIE = 1e-9  # relative difference below which two counts are treated as tied
+BUDGET = 350  # distributions to evaluate; after that, the largest remaining bound is returned
 MAX_CELLS = 12
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Block:
-    """Bound on all counts of a block: sum of probability x delta(cell) + ``exceeded``."""
+    """Upper bound on delta for a block of label counts: ``exceeded`` plus the weighted sum of the cells' deltas."""
 
     cells: tuple[tuple[float, Mixture], ...]
     exceeded: float
@@ -56,7 +59,10 @@ class Block:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Cluster:
-    """p members able to answer, r reports (None: a permutation, T = m), flip probability f."""
+    """A cluster of ``pool`` members that can answer, with ``reports`` reports drawn from their flipped labels.
+
+    If ``reports`` is None, the learner sees a random permutation of the flipped labels.
+    """
 
     pool: int
     reports: int | None
@@ -69,7 +75,7 @@ class Cluster:
         return self._mixture(low, high, revealed, tail), (2 * tail if width else 0.0)
 
     def cells(self, low: int, high: int, tail: float) -> Block:
-        """As ``block``, with a bound nearer to the expectation over rho."""
+        """Returns a tighter bound than ``block``, by splitting the range of rho into cells."""
         width = high - low
         truthful = 1 - 2 * self.flip_probability
         parts = _cells(width, truthful, _exceeded(width, truthful, tail))
@@ -88,17 +94,18 @@ class Cluster:
 
 
 def _exceeded(n: int, probability: float, tail: float) -> int:
-    """A count that Bin(n, probability) exceeds with probability at most ``tail``."""
+    """Returns a count that Bin(n, probability) exceeds with probability at most ``tail``."""
     mean = n * probability
     width = half_width(mean * (1 - probability), tail)
     return n if width == math.inf else min(n, math.ceil(mean + width))
 
 
 def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
-    """(largest rho, probability) of cells of rho ~ Bin(width, truthful), 0 .. ``most``, ascending.
+    """Splits the range 0 .. ``most`` of rho ~ Bin(width, truthful) into cells.
 
-    One end after the other is put where it lowers the mean of the cells' ends most, as long as that lowers it by a
-    larger factor than the number of cells grows. Probabilities are rounded up.
+    Returns (upper end, probability rounded up) for each cell, in ascending order. Each split is placed where it lowers
+    the expected upper end most. Splitting continues while that mean falls by a larger factor than the number of cells
+    grows.
     """
     law = pmf(width, truthful, 0, most)
     below = np.concatenate(([0.0], np.cumsum(law)))
@@ -106,7 +113,7 @@ def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
     mean = float(most)
     while len(ends) < min(MAX_CELLS, most + 1):
         start, gains = 0, np.zeros(most + 1)
-        for end in ends:  # a new end at x takes those from ``start`` to x, who counted as ``end``
+        for end in ends:  # after a split at x, values from ``start`` to x count as x instead of ``end``
             x = np.arange(start, end)
             gains[start:end] = (below[start + 1 : end + 1] - below[start]) * (end - x)
             start = end + 1
@@ -122,8 +129,7 @@ def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Worst:
-    """The largest value over all label counts, and the least count that attains it, in direction ``add``; and the
-    largest count that does."""
+    """The largest value over all label counts in direction ``add``, with the first and last count that attain it."""
 
     value: float
     first: int
@@ -136,13 +142,15 @@ def worst_count(
     tolerance: Callable[[float], float],
     budget: int = BUDGET,
 ) -> Worst:
-    """The largest value of a single count, k = 0 .. pool - 1, or a bound on it, above by at most the tolerance or by
-    what is open when the budget is spent.
+    """Returns the maximum of ``evaluate`` over the label counts k = 0 .. pool - 1, or an upper bound on it.
+
+    The bound is within the tolerance of the maximum, unless the budget runs out first.
 
     Args:
-        pool: p.
-        evaluate: ``evaluate(low, high, fine, floor)`` gives a bound on all counts of a block, and what it cost; exact
-            for a block of one. It may be raised to ``floor``; ``fine`` asks for a bound that costs more.
+        pool: Number of members that can answer, p.
+        evaluate: ``evaluate(low, high, fine, floor)`` returns a bound for the counts low .. high, and its cost. The
+            bound is exact for a single count and may be raised to ``floor``. ``fine`` asks for a tighter, costlier
+            bound.
         tolerance: By how much the result may exceed the value that has been found.
         budget: Largest total cost.
     """
@@ -188,7 +196,7 @@ def worst_count(
 
 
 def _partition(pool: int) -> Iterator[tuple[int, int]]:
-    """Blocks that grow in proportion to their distance from the ends."""
+    """Yields blocks of label counts that grow in proportion to their distance from 0 and pool - 1."""
     low, high, width = 0, pool - 1, 1
     while low <= high:
         end = min(low + width - 1, high)
@@ -201,8 +209,7 @@ def _partition(pool: int) -> Iterator[tuple[int, int]]:
 
 
 def _climb(single: Callable[[int], float], pool: int) -> None:
-    """Evaluates counts from either end for as long as values rise, then around the best: where the worst count is
-    usually found. What is missed here is bounded all the same."""
+    """Searches for the worst count by hill climbing from both ends. Skipped counts are bounded later, in blocks."""
     _climb_from_zero(single, pool)
     _climb_from_zero(lambda k: single(pool - 1 - k), pool)
 
@@ -226,11 +233,11 @@ def _climb_from_zero(value: Callable[[int], float], pool: int) -> None:
 
 
 def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> float:
-    """Least eps >= ``floor`` with sum of probability x delta(cell, eps) <= ``delta``, rounded up.
+    """Returns the smallest eps >= ``floor`` at which the block's bound is at most ``delta``, rounded up.
 
     With y = e^eps, the delta of a cell is max over c of P0(T <= c) - y P1(T <= c), a convex, piecewise linear function
-    of y. So is the sum, and Newton's method from the left ends at its root. Above the floor no c beyond the point where
-    the quotient of the two laws falls below e^floor is best.
+    of y. So is the sum, and Newton's method from the left ends at its root. For eps above the floor, the best c has a
+    likelihood ratio of at least e^floor, so larger c are skipped.
     """
     least = math.exp(floor)
     room = delta - block.exceeded
@@ -261,8 +268,10 @@ def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> f
 
 
 def _cumulated(mixture: Mixture, tail: float, least: float) -> tuple[Floats, Floats, float]:
-    """P(T <= c) given the victim's true label 0 and 1, for c up to where the quotient of the laws is below ``least``;
-    and the mass cut."""
+    """Returns P(T <= c) given the victim's true label 0, the same given label 1, and the truncated mass.
+
+    c increases until the likelihood ratio falls below ``least``.
+    """
     f = mixture.flip_probability
     zeros, ones, omitted = [], [], 0.0
     for block in walk(mixture, tail):
@@ -278,10 +287,10 @@ def _cumulated(mixture: Mixture, tail: float, least: float) -> tuple[Floats, Flo
 
 
 def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
-    """Least eps >= 0 with P0(T <= c) - e^eps P1(T <= c) <= delta for every c; direction ``add``, charged upward.
+    """Smallest eps >= 0 with P0(T <= c) - e^eps P1(T <= c) <= delta for every c; direction ``add``, rounded up.
 
-    ln((P0 - delta)/P1) first rises with c and then falls (adding T = c+1 moves the quotient towards the quotient of the
-    two laws there, which falls in c), so the walk ends soon after the maximum.
+    ln((P0 - delta)/P1) first rises with c and then falls (adding T = c+1 moves the quotient towards the likelihood
+    ratio there, which falls in c), so the walk ends soon after the maximum.
     """
     f = mixture.flip_probability
     zero_sum = one_sum = 0.0
@@ -301,14 +310,14 @@ def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
 
 
 def delta_of(mixture: Mixture, epsilon: float, tail: float) -> float:
-    """sum_t [ (1 - f - e^eps f) A(t) - (e^eps (1-f) - f) B(t) ]_+, and the mass cut away."""
+    """Returns sum_t [ (1 - f - e^eps f) A(t) - (e^eps (1-f) - f) B(t) ]_+, plus a term for the truncated mass."""
     keep, lose = coefficients(mixture.flip_probability, epsilon)
     total, block = 0.0, None
     with np.errstate(over="ignore"):
         for block in walk(mixture, tail):
             terms = np.maximum(keep * block.zero - lose * block.one, 0.0)
             total += float(terms.sum())
-            if terms[-1] == 0 and _mass(block) > 0:  # the quotient of the laws falls: no later term is positive
+            if terms[-1] == 0 and _mass(block) > 0:  # the likelihood ratio falls: no later term is positive
                 break
     assert isinstance(block, TailBlock)
     return total * math.exp(-2 * LOG_SCALE) + keep * block.omitted

@@ -1,7 +1,7 @@
-"""The privacy of one cluster against the learner: exact, or an upper bound if the exact account takes too long.
+"""The privacy of one cluster against the learner: exact, or an upper bound if the exact calculation takes too long.
 
 Small clusters are evaluated for all label counts, larger ones by branch and bound. ``cluster`` and ``shuffle`` define
-the two distributions and are what to call.
+the two distributions and are the entry points.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 ADD, REMOVE = "add", "remove"
 TABLE_WORK = 3e8  # multiplications; up to here, s = 670, tables take well under a tenth of a second
-TABLE_ENTRIES = 5e6  # many rounds of a small cluster
+TABLE_ENTRIES = 5e6  # limits the table for a small cluster with many rounds
 LEAST_TAIL = 1e-305
-COARSE = 1e-8  # of delta, cut from the laws of blocks, and charged; of those of single counts a tenthousandth of it
+COARSE = 1e-8  # share of delta that is truncated from a block's distributions; 1e-12 for single counts
 EPSILON_SLACK = 3e-10  # by how much branch and bound may exceed the exact eps
-MOST_VARIANCE = 1e5  # of the reported ones; the exact account takes about 5 s there, and time grows in proportion
-MOST_COUNTS = 27_000  # of reported ones in the lower tail of one distribution; an account takes about 5 s there
+MOST_VARIANCE = 1e5  # of the reported ones; the exact calculation takes about 5 s there, and time grows in proportion
+MOST_COUNTS = 27_000  # of reported ones in the lower tail of one distribution; a calculation takes about 5 s there
 MANY_ROUNDS = 20
-VARIANCES = 4e6  # over all distributions that branch and bound evaluates
+VARIANCES = 4e6  # limit on the summed variance of all distributions that branch and bound evaluates
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,9 +41,10 @@ class Loss:
 
     Args:
         epsilon: At least 0.
-        delta: The hockey-stick divergence at ``epsilon``, or what ``epsilon`` was asked for; rounded up.
-        worst_ones: Number of ones among the other members' true labels that attains it (the least, if several do).
-        direction: ``add``: HS(law with the victim's label 0 || law with label 1); ``remove``: the other way.
+        delta: The hockey-stick divergence at ``epsilon``, rounded up, or the delta for which ``epsilon`` was computed.
+        worst_ones: Number of ones among the other members' true labels that attains it (the smallest, if several do).
+        direction: ``add``: HS(distribution with the victim's label 0 || distribution with label 1); ``remove``: the
+            other way.
     """
 
     epsilon: float
@@ -53,12 +54,12 @@ class Loss:
 
 
 def local_delta(flip_probability: float, epsilon: float) -> float:
-    """[1 - f - e^eps f]_+: what the flip alone promises at ``epsilon``, to anyone."""
+    """Returns [1 - f - e^eps f]_+, the delta of the flip alone, which holds against any adversary."""
     return max(0.0, 1 - flip_probability - math.exp(min(epsilon, MAX_EXPONENT)) * flip_probability)
 
 
 def accounted(cluster: Cluster, most_variance: float = MOST_VARIANCE) -> Cluster | None:
-    """The cluster whose exact account answers for ``cluster`` in some seconds; None if there is none.
+    """Returns a cluster that bounds the loss of ``cluster`` and can be evaluated exactly in seconds, or None.
 
     It is ``cluster`` itself, or a permutation of the same flipped labels, which reveals more than any number of
     reports. From ``MANY_ROUNDS`` rounds on, epsilon of the permutation is at most 2.5 % larger.
@@ -75,8 +76,8 @@ def accounted(cluster: Cluster, most_variance: float = MOST_VARIANCE) -> Cluster
 def narrow(cluster: Cluster, most_counts: float = MOST_COUNTS) -> Cluster:
     """Returns ``cluster``, or a permutation of its flipped labels if its distributions are too wide to evaluate.
 
-    The draws of members widen a distribution however rare flips are. Each round repeats the same flips, so their part
-    of the width grows in proportion to the rounds.
+    Resampling widens a distribution even if flips are rare. All rounds reuse the same flips, so the width due to flips
+    grows in proportion to the number of rounds.
     """
     if cluster.reports is None or _by_tables(cluster):
         return cluster
@@ -86,19 +87,20 @@ def narrow(cluster: Cluster, most_counts: float = MOST_COUNTS) -> Cluster:
 
 
 def is_exact(cluster: Cluster) -> bool:
-    """Whether the losses below are exact, not upper bounds."""
+    """Returns whether ``loss_at_epsilon`` and ``loss_at_delta`` are exact for this cluster, rather than upper
+    bounds."""
     return accounted(cluster) == cluster
 
 
 def _budget(cluster: Cluster) -> int:
-    """Distributions that branch and bound evaluates before it returns the best bound so far."""
+    """Returns the number of distributions that branch and bound evaluates before it returns the best bound so far."""
     variance = (cluster.reports or cluster.pool) * cluster.flip_probability * (1 - cluster.flip_probability)
     return int(min(scan.BUDGET, VARIANCES / max(variance, 1.0)))
 
 
 @lru_cache(maxsize=1024)
 def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
-    """The largest delta over all label counts and both directions."""
+    """Returns the largest delta over all label counts and both directions."""
     found = accounted(cluster)
     if found is None:
         delta = fair_bits.deltas(cluster.pool, cluster.flip_probability, np.array([epsilon]))
@@ -137,7 +139,7 @@ def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
     local = local_epsilon(f)
     first, last, value = 0, p - 1, 0.0
     if delta == 0:
-        first, last, value = p - 1, p - 1, _largest_log_ratio(cluster)  # of T = 0; see resampling
+        first, last, value = p - 1, p - 1, _largest_log_ratio(cluster)  # attained at T = 0; see ``cluster``
     elif _by_tables(cluster):
         by_count = np.concatenate([tables.exponentials(rows, f, delta) for rows in _rows(cluster)])
         first, last, value = _attained(np.log(np.maximum(by_count, 1.0)))
@@ -180,7 +182,7 @@ def _attained(by_count: Floats) -> tuple[int, int, float]:
 
 
 def _loss(epsilon: float, delta: float, pool: int, first: int, last: int) -> Loss:
-    """From the least and the largest count that attain the worst of direction ``add``."""
+    """Builds a ``Loss`` from the first and the last label count that are worst in direction ``add``."""
     mirrored = pool - 1 - last
     return Loss(
         epsilon=epsilon, delta=delta, worst_ones=min(first, mirrored), direction=ADD if first <= mirrored else REMOVE
@@ -190,7 +192,7 @@ def _loss(epsilon: float, delta: float, pool: int, first: int, last: int) -> Los
 def _block_epsilon(
     cluster: Cluster, low: int, high: int, delta: float, tail: float, fine: bool = False, floor: float = 0.0
 ) -> tuple[float, int]:
-    """A bound on eps(delta) of a block, and the laws it took."""
+    """Returns a bound on eps(delta) for a block, and the number of distributions evaluated."""
     if fine and floor > 0:
         block = cluster.cells(low, high, tail)
         return scan.epsilon_of_cells(block, delta, tail, floor), len(block.cells)
@@ -201,7 +203,7 @@ def _block_epsilon(
 def _block_delta(
     cluster: Cluster, low: int, high: int, epsilon: float, tail: float, fine: bool = False
 ) -> tuple[float, int]:
-    """A bound on delta(eps) of a block, and the laws it took."""
+    """Returns a bound on delta(eps) for a block, and the number of distributions evaluated."""
     if fine:
         block = cluster.cells(low, high, tail)
         deltas = [probability * scan.delta_of(mixture, epsilon, tail) for probability, mixture in block.cells]
@@ -211,7 +213,8 @@ def _block_delta(
 
 
 def _tail_for_epsilon(cluster: Cluster, epsilon: float) -> float:
-    """A tail that is nothing beside the delta that will come out; found by trying the two ends."""
+    """Returns a tail mass that is negligible compared with delta, which it estimates at the label counts 0 and
+    p - 1."""
     tail = 1e-20
     while True:
         largest = max(_block_delta(cluster, k, k, epsilon, tail)[0] for k in (0, cluster.pool - 1))
@@ -221,12 +224,15 @@ def _tail_for_epsilon(cluster: Cluster, epsilon: float) -> float:
 
 
 def _largest_log_ratio(cluster: Cluster) -> float:
-    """ln P(T = 0 | victim's label 0)/P(T = 0 | 1) at k = p - 1; in logs, since both may be far below any double."""
+    """Returns the largest privacy loss: ln P(T = 0 | victim's label 0)/P(T = 0 | label 1) at k = p - 1.
+
+    It is computed in logs, because both probabilities can underflow.
+    """
     f, p = cluster.flip_probability, cluster.pool
-    if f == 0 or p == 1 or cluster.reports is None:  # a permutation may show a cluster without a single one
+    if f == 0 or p == 1 or cluster.reports is None:  # a permutation can show that all flipped labels are zero
         return local_epsilon(f)
     m = np.arange(p)
-    log_law = log_pmf(p - 1, f, m)[::-1]  # by flips
+    log_law = log_pmf(p - 1, f, m)[::-1]  # indexed by the number of flipped labels that are one
     zero = _log_sum(log_law + cluster.reports * np.log1p(-m / p))
     one = _log_sum(log_law[:-1] + cluster.reports * np.log1p(-(m[:-1] + 1) / p))
     return math.log1p((1 - 2 * f) * -math.expm1(one - zero) / (f + (1 - f) * math.exp(one - zero)))

@@ -1,4 +1,4 @@
-"""An upper bound for clusters of any size, in closed form. It takes the place of exact accounts that take too long.
+"""An upper bound for clusters of any size, in closed form. It takes the place of exact calculations that take too long.
 
 With probability 2f a flipped label is a fair random bit, and otherwise it is the true label. Let the learner see all
 flipped labels of the cluster in random order, and which of the other members report their true label. More information
@@ -27,21 +27,24 @@ from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 TAIL = 1e-20
-"""Probability of fewer fair bits, charged to delta."""
+"""Probability that there are fewer fair bits than assumed. It is added to delta."""
 ERROR = 1e-6
-"""Relative error of SciPy's binomial tails, charged. Against 40 digits it was up to 3e-7."""
+"""Allowance for the relative error of SciPy's binomial tails.
+
+Compared with 40-digit values, the error was up to 3e-7.
+"""
 MOST_BITS = 2 * 10**8
-"""Fair bits that are counted: up to here the error was measured."""
+"""Maximum number of fair bits that are counted, because ``ERROR`` was measured only up to this number."""
 STEPS = 50
-"""Halvings of the interval in which epsilon lies."""
+"""Number of bisection steps in the search for epsilon."""
 
 
 def deltas(size: int, flip_probability: float, epsilons: Floats) -> Floats:
-    """Upper bounds of delta, one for each epsilon.
+    """Returns the upper bounds of delta, one for each epsilon.
 
     Args:
-        size: s.
-        flip_probability: f.
+        size: Number of members, s.
+        flip_probability: Probability f that a label is flipped.
         epsilons: At least 0.
     """
     from scipy import special
@@ -62,7 +65,7 @@ def deltas(size: int, flip_probability: float, epsilons: Floats) -> Floats:
 
 
 def epsilon(size: int, flip_probability: float, delta: float) -> float:
-    """An upper bound of epsilon at ``delta``; at most the local epsilon."""
+    """Returns an upper bound of epsilon at ``delta``; at most the local epsilon."""
     low, high = 0.0, local_epsilon(flip_probability)
     if high == math.inf:
         return high

@@ -1,11 +1,11 @@
-"""The laws of m, the number of ones among the flipped labels of a pool, for all label counts at once.
+"""The distributions of m, the number of ones among the flipped labels of a pool, for all label counts at once.
 
 One of the p members that can answer is the victim. Among the others, k = 0 .. p - 1 have true label one. Their flipped
-labels have M ~ Bin(k, 1 - f) + Bin(p - 1 - k, f) ones. Counts k are taken in chunks: the others common to a chunk (k0
-certain ones, p - k1 certain zeros) give one law, found once, and each count of the chunk is that law convolved with the
-few others whose labels differ within it. All terms are positive.
+labels have M ~ Bin(k, 1 - f) + Bin(p - 1 - k, f) ones. Counts k are processed in chunks. Most members have the same
+label throughout a chunk (k0 ones, p - k1 zeros), so their distribution is computed once. For each count, it is
+convolved with that of the few remaining members. All terms are positive.
 
-With ``tail`` > 0 each law is cut to a window; ``omitted`` bounds the mass cut from any of them.
+With ``tail`` > 0 each distribution is cut to a window; ``omitted`` bounds the mass cut from any of them.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ CHUNK = 32
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Chunk:
-    """Label counts ``first .. last`` and the window of M that serves them all."""
+    """Label counts ``first .. last`` and the window of M that covers them all."""
 
     first: int
     last: int
@@ -33,7 +33,10 @@ class Chunk:
 
 @lru_cache(maxsize=16)
 def laws_within(others: int, flip_probability: float) -> Floats:
-    """P(M = j) for ``others`` people of whom k are ones, row k = 0 .. others, column j = 0 .. others."""
+    """Returns the distribution of the number of flipped ones among ``others`` members.
+
+    Entry [k, j] is the probability of j flipped ones given k true ones, for k, j = 0 .. others.
+    """
     law = np.ones((1, 1))
     for n in range(others):
         longer = np.zeros((n + 2, n + 2))
@@ -46,13 +49,13 @@ def laws_within(others: int, flip_probability: float) -> Floats:
 
 
 class Pool:
-    """All laws of M for one pool size and flip probability; see the module.
+    """Distributions of the number M of flipped ones among all members except the victim, for every label count.
 
     Args:
         size: p, the members able to answer, at least 1.
-        flip_probability: f.
+        flip_probability: Probability f that a label is flipped.
         tail: Mass that may be cut from one side of one window; 0 cuts nothing.
-        log_scale: Laws are returned times e^log_scale.
+        log_scale: Distributions are returned times e^log_scale.
     """
 
     def __init__(self, size: int, flip_probability: float, tail: float, log_scale: float = 0.0) -> None:
@@ -64,14 +67,14 @@ class Pool:
         self._laws: dict[int, Floats] = {}
 
     def chunks(self) -> Iterator[Chunk]:
-        """All label counts 0 .. p - 1, in order."""
+        """Yields chunks that cover the label counts 0 .. p - 1, in order."""
         for first in range(0, self.size, CHUNK):
             last = min(first + CHUNK, self.size) - 1
             flipped, stay = self._flips(first, last)
             yield Chunk(first=first, last=last, low=first - flipped[1] + stay[0], high=last - flipped[0] + stay[1])
 
     def laws(self, chunk: Chunk) -> Floats:
-        """P(M = m), row k = first .. last, column m = low .. high."""
+        """Returns P(m flipped ones | k true ones) for a chunk: rows k = first .. last, columns m = low .. high."""
         if chunk.first not in self._laws:
             self._laws[chunk.first] = self._convolve(chunk)
         return self._laws[chunk.first]

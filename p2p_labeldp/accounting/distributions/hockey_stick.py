@@ -1,4 +1,4 @@
-"""Two laws over the same outcomes: their hockey-stick divergence, and its exact inverse.
+"""Hockey-stick divergence of two distributions over the same outcomes, and its exact inverse.
 
 For dominating pairs, see Zhu, Dong, Wang, "Optimal accounting of differential privacy via characteristic function"
 (2022). The inverse is elementary. The divergence delta(eps) = max over events E of P(E) - e^eps Q(E) is attained where
@@ -20,12 +20,12 @@ from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROU
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pair:
-    """Two laws, and what was cut from either.
+    """Two distributions over the same outcomes, possibly truncated.
 
     Args:
         left: P, any shape.
         right: Q, of the same shape.
-        omitted: Probability missing from either, charged to delta.
+        omitted: Upper bound on the mass truncated from each. It is added to delta.
     """
 
     left: Floats
@@ -33,12 +33,13 @@ class Pair:
     omitted: float = 0.0
 
     def delta(self, epsilon: float) -> float:
-        """HS_eps(P || Q), rounded up."""
+        """Returns the hockey-stick divergence of ``left`` from ``right`` at ``epsilon``, rounded up."""
         e = math.exp(min(epsilon, MAX_EXPONENT))
         return min(1.0, float(np.maximum(self.left - e * self.right, 0.0).sum()) * (1 + ROUNDING) + self.omitted)
 
     def epsilon(self, delta: float) -> float:
-        """The least eps >= 0 with HS_eps(P || Q) <= ``delta``, rounded up; infinite if there is none."""
+        """Returns the smallest eps >= 0 whose divergence is at most ``delta``, rounded up; infinite if there is
+        none."""
         return self.inverse()(delta)
 
     def inverse(self) -> Callable[[float], float]:

@@ -1,9 +1,9 @@
-"""The lower tail of T for one label count, in a window, for pools of any size.
+"""Lower tail of the number T of reported ones, for one label count and a pool of any size.
 
-The two laws of T for one label count of a pool too large for tables are needed only where the best events T <= c lie.
-So T is walked upward from where its tail is negligible, vectorised over M. Between the restarts (exact binomial
-probabilities every ``BLOCK`` counts) the probabilities follow from P(t+1) = P(t) (r-t)/(t+1) q/(1-q). All terms are
-positive; what is cut off is bounded and returned, to be charged.
+The best tests are events T <= c, so only the lower tails of the two distributions are needed. ``walk`` starts where the
+tail is negligible and moves upward, vectorised over the number M of flipped ones. It computes exact binomial
+probabilities every ``BLOCK`` counts, and uses P(t+1) = P(t) (r-t)/(t+1) q/(1-q) in between. All terms are positive. A
+bound on the truncated mass is returned, to be added to delta.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ import numpy.typing as npt
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, log_pmf, pmf, window
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 
-TAIL = 1e-18  # cut from whole distributions, and charged
-BLOCK, END_BLOCK = 64, 16  # at the ends (r-t)/(t+1) changes so fast that longer ones would leave the doubles
+TAIL = 1e-18  # mass that is truncated from a full distribution and added to delta
+BLOCK, END_BLOCK = 64, 16  # near 0 and r, (r-t)/(t+1) changes so fast that longer blocks exceed the range of doubles
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mixture:
-    """A victim among ``ones`` true ones, ``zeros`` true zeros and ``uniform`` fair bits, and r reports of them all.
+    """A pool that consists of the victim and three kinds of other members, and the number of reports drawn from it.
 
     Args:
-        ones: Others whose label is one before the flip.
-        zeros: Others whose label is zero before the flip.
-        uniform: Others who tell a fair bit.
+        ones: Number of other members whose label is one before the flip.
+        zeros: Number of other members whose label is zero before the flip.
+        uniform: Number of other members that output a fair bit.
         reports: r; None for a permutation, T = m.
         flip_probability: f of the victim and of the first two kinds.
     """
@@ -45,9 +45,12 @@ class Mixture:
         return self.ones + self.zeros + self.uniform + 1
 
     def others(self, tail: float) -> tuple[int, Floats]:
-        """The law of M times 2^450: its first M, and P(M = first + i); six tails of mass are cut."""
+        """Returns the distribution of M, the ones among the other members' outputs, as (first, probabilities).
+
+        Entry i is 2^450 P(M = first + i). A mass of at most 6 ``tail`` is truncated.
+        """
         f = self.flip_probability
-        flipped = self._told(self.ones, f, tail, LOG_SCALE)  # by flips: 1 - f would lose the digits of a tiny f
+        flipped = self._told(self.ones, f, tail, LOG_SCALE)  # count flips: 1 - f would round a tiny f away
         risen, fair = self._told(self.zeros, f, tail), self._told(self.uniform, 0.5, tail)
         low = self.ones - (flipped[0] + flipped[1].size - 1) + risen[0] + fair[0]
         law = np.convolve(np.convolve(flipped[1][::-1], risen[1]), fair[1])
@@ -62,8 +65,11 @@ class Mixture:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TailBlock:
-    """Consecutive counts T: the laws given that the victim's *flipped* label is 0 (``zero``) or 1 (``one``), times
-    2^900. ``omitted`` (plain) bounds the mass either law has lost, below these counts or anywhere."""
+    """Probabilities of consecutive values of T, scaled by 2^900.
+
+    ``zero`` and ``one`` are conditional on the victim's *flipped* label. ``omitted`` is not scaled, and bounds the
+    total mass truncated from each distribution so far.
+    """
 
     zero: Floats
     one: Floats
@@ -71,10 +77,10 @@ class TailBlock:
 
 
 def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
-    """The laws of T block by block, from the lowest count that matters to r.
+    """Yields the distributions of T block by block, from the smallest count that is not negligible up to r.
 
     Args:
-        mixture: Whose reports.
+        mixture: The pool and its number of reports.
         tail: Mass that may be cut on one side of one window; nothing is cut for 0.
     """
     low, law = mixture.others(tail)
@@ -86,8 +92,7 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
     share = np.arange(low, low + law.size + 1) / pool  # of ones, for M and for M + 1
     weights = np.zeros((2, law.size + 1))
     weights[0, :-1] = weights[1, 1:] = law
-    # Reports at share 0 and 1 are point masses; a lower tail needs the first, at T = 0, and of the second nothing but T
-    # = r.
+    # If the share of ones is 0 or 1, T is a point mass at 0 or r. These two cases are handled separately.
     inner = (share > 0) & (share < 1)
     odds = np.where(inner, share, 0.0) / np.where(inner, 1 - share, 1.0)
     start, below = _start(r, weights, share, tail)
@@ -104,7 +109,7 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
         centre = max(1, r - start) / (start + 1)
         ratio = odds[kept] * centre
         done = 1
-        while done < stop - start:  # doubling: six products of many rows are sooner done than 63 of one
+        while done < stop - start:  # doubling: six products of many rows are faster than 63 of one row
             more = min(done, stop - start - done)
             np.multiply(powers[:more], ratio, out=powers[done : done + more])
             done += more
@@ -121,9 +126,10 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
 def _kept(
     weights: Floats, means: Floats, counts: tuple[int, int], ends: tuple[Floats, Floats], tail: float
 ) -> npt.NDArray[np.int64]:
-    """Returns the M that matter to a block of counts. The others together give it less than ``tail``.
+    """Returns the indices of the values of M that matter for a block. All others together contribute below ``tail``.
 
-    A binomial law has one mode; where that is outside the block, its largest value within is at one of the ends.
+    A binomial distribution has one mode; where that is outside the block, its largest value within is at one of the
+    ends.
     """
     if tail <= 0:
         return np.arange(means.size)
@@ -137,7 +143,7 @@ def _kept(
 
 
 def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], count: int) -> Floats:
-    """2^450 P(Bin(r, share) = count) for count < r or shares below 1."""
+    """Returns 2^450 P(Bin(r, share) = count) for count < r or shares below 1."""
     law = np.zeros(share.size)
     law[inner] = np.exp(log_pmf(reports, share[inner], count) + LOG_SCALE)
     if count == 0:
@@ -146,7 +152,7 @@ def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], coun
 
 
 def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, float]:
-    """A count to begin with, and a bound on P(T below it) given that the victim's flipped label is 0.
+    """Returns the first count to evaluate, and a bound on P(T < count) given that the victim's flipped label is 0.
 
     For each M, P(Bin(r,q) <= c) <= P(Bin(r,q) = c)/(1 - rho) with rho = c (1-q)/((r-c+1) q), when that is below 1.
     """
@@ -174,7 +180,7 @@ def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, fl
 
 
 def mixture_pair(mixture: Mixture) -> Pair:
-    """The distributions of T given that the victim's true label is 0 or 1, for one label count."""
+    """Returns the distributions of T given that the victim's true label is 0 or 1, for one label count."""
     f = mixture.flip_probability
     last = _last_count(mixture)
     blocks, count = [], 0
@@ -189,10 +195,10 @@ def mixture_pair(mixture: Mixture) -> Pair:
 
 
 def _last_count(mixture: Mixture) -> int:
-    """A T that is exceeded with probability at most ``TAIL``, M being within its window: walking further is in vain."""
+    """Returns a count that T exceeds with probability at most ``TAIL``, given that M is within its window."""
     if mixture.reports is None:
         return mixture.pool
     low, law = mixture.others(TAIL)
-    share = min(1.0, (low + law.size) / mixture.pool)  # of ones at most, the victim's among them
+    share = min(1.0, (low + law.size) / mixture.pool)  # largest share of ones, including the victim
     mean = mixture.reports * share
     return math.ceil(mean + half_width(mean * (1 - share), TAIL))

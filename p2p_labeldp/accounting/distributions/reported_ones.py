@@ -1,9 +1,10 @@
-"""The laws of T, the number of ones among the reports, for all label counts of a cluster at once: tables, for pools of
-up to about a thousand members.
+"""Tables of the distribution of T, the number of ones among the reports, for all label counts of a cluster.
 
-Rows are label counts k, columns counts t. A is the law given that the victim's *flipped* label is 0, B given 1; the
-laws given its true label are (1-f) A + f B and f A + (1-f) B. Only direction ``add`` is computed: swapping the two
-labels maps (k, add) to (p - 1 - k, remove).
+They are practical for pools of up to about a thousand members.
+
+Rows are label counts k, columns counts t. A is the distribution given that the victim's *flipped* label is 0, B given
+1; the distributions given its true label are (1-f) A + f B and f A + (1-f) B. Only direction ``add`` is computed:
+swapping the two labels maps (k, add) to (p - 1 - k, remove).
 """
 
 from __future__ import annotations
@@ -17,13 +18,13 @@ import numpy as np
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, pmf_by_share, window
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 
-ROUNDING = 1e-11  # relative, charged upward: the sums of up to some thousand terms are good to about 1e-12
-MAX_EXPONENT = 700.0  # e^eps stays a double; delta falls in eps, so a larger eps is answered by this one's delta
+ROUNDING = 1e-11  # relative safety margin: sums of a few thousand terms are accurate to about 1e-12
+MAX_EXPONENT = 700.0  # keeps e^eps finite; delta decreases in eps, so its value here also bounds any larger eps
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rows:
-    """Label counts ``first ..``: A and B times 2^900, shape (counts, columns)."""
+    """Distributions of T given the victim's flipped label, scaled by 2^900. Row i is for label count ``first`` + i."""
 
     first: int
     zero: Floats
@@ -31,7 +32,7 @@ class Rows:
 
 
 def resampled(pool: Pool, reports: int) -> Iterator[Rows]:
-    """T | m ~ Bin(r, m/p). The pool's laws carry 2^450 and are not cut."""
+    """Yields the tables for resampling, T | m ~ Bin(r, m/p). ``pool`` must be scaled by 2^450 and not truncated."""
     by_share = pmf_by_share(reports, pool.size, (0, pool.size), (0, reports), LOG_SCALE)
     for chunk in pool.chunks():
         others = pool.laws(chunk)
@@ -43,7 +44,7 @@ def resampled(pool: Pool, reports: int) -> Iterator[Rows]:
 
 
 def permuted(pool: Pool) -> Iterator[Rows]:
-    """T = m: every flipped label is reported once."""
+    """Yields the tables for a shuffle, which reports every flipped label once: T = m."""
     for chunk in pool.chunks():
         others = pool.laws(chunk) * math.exp(LOG_SCALE)
         nobody = np.zeros((others.shape[0], 1))
@@ -55,13 +56,13 @@ def permuted(pool: Pool) -> Iterator[Rows]:
 
 
 def coefficients(flip_probability: float, epsilon: float) -> tuple[float, float]:
-    """(1 - f - e^eps f, e^eps (1-f) - f): delta is the sum of [first A - second B]_+."""
+    """Returns (a, b) = (1 - f - e^eps f, e^eps (1-f) - f), for which delta = sum_t [a A(t) - b B(t)]_+."""
     e = math.exp(min(epsilon, MAX_EXPONENT))
     return 1 - flip_probability - e * flip_probability, e * (1 - flip_probability) - flip_probability
 
 
 def deltas(rows: Rows, flip_probability: float, epsilon: float) -> Floats:
-    """delta(eps) of each row, times 2^900."""
+    """Returns delta(eps) of each row, times 2^900."""
     keep, lose = coefficients(flip_probability, epsilon)
     if keep <= 0:
         return np.zeros(rows.zero.shape[0])
@@ -71,7 +72,7 @@ def deltas(rows: Rows, flip_probability: float, epsilon: float) -> Floats:
 
 
 def exponentials(rows: Rows, flip_probability: float, delta: float) -> Floats:
-    """e^eps(delta) of each row: max over c of (P0(T <= c) - delta)/P1(T <= c); below 1 where eps = 0 will do."""
+    """Returns e^eps for each row: max over c of (P0(T <= c) - delta)/P1(T <= c). It is below 1 if eps = 0 suffices."""
     f = flip_probability
     surplus = np.cumsum((1 - f) * rows.zero + f * rows.one, axis=1) - delta * math.exp(2 * LOG_SCALE)
     mass = np.cumsum(f * rows.zero + (1 - f) * rows.one, axis=1)
@@ -81,12 +82,13 @@ def exponentials(rows: Rows, flip_probability: float, delta: float) -> Floats:
 
 
 def worst_delta(pool: Pool, reports: int, epsilon: float) -> float:
-    """delta(eps) of resampling over all label counts and both directions, at most some ``pool.tail`` too large."""
+    """Returns delta(eps) of resampling, maximised over label counts and directions, plus at most a few
+    ``pool.tail``."""
     return float(deltas_by_count(pool, reports, epsilon).max())
 
 
 def deltas_by_count(pool: Pool, reports: int, epsilon: float) -> Floats:
-    """delta(eps) of resampling for each label count 0 .. p - 1, in the direction ``add``.
+    """Returns delta(eps) of resampling for each label count 0 .. p - 1, in the direction ``add``.
 
     Terms that cannot be positive are not evaluated. A(t) > e^eps B(t) needs an M in the window with
     Bin(r, M/p)(t) > e^eps Bin(r, (M+1)/p)(t), that is t ln((M+1)/M) + eps < (r-t) ln((p-M)/(p-M-1)), hence

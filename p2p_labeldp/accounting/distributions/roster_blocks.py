@@ -1,4 +1,4 @@
-"""Decides for many rosters at once whether each holds its target, with bounds on whole blocks of cases.
+"""Decides for many rosters at once whether each meets its target, with bounds on whole blocks of cases.
 
 ``planning`` defines the delta of a roster: the largest one over all pools (p members answer) and all label counts.
 Only NumPy is used, because peers check their roster in processes without SciPy.
@@ -8,9 +8,9 @@ j <= (p-1)/2, if the rest may be all zeros or all ones. A *block* is all pools f
 distribution bounds the whole block, because of three facts:
 
 1. Suppose the learner sees the flipped labels of some members, and which reports are theirs. This never makes the
-   hockey-stick divergence smaller. So tell it j - j1 of the members that differ, and others, until ``low`` members
-   with j1 differing ones are left. low = first - (j2 - j1) is possible in every case of the block. N ~ Bin(s, low/s)
-   of the s requests reach these members.
+   hockey-stick divergence smaller. So reveal j - j1 of the members that differ, and others, until ``low`` members with
+   j1 differing ones are left. low = first - (j2 - j1) is possible in every case of the block. N ~ Bin(s, low/s) of the
+   s requests reach these members.
 2. The more members answer, the more reports arrive. So {at least h reports} is most probable in pool ``last``.
 3. delta grows with N, because leaving out reports is post-processing. So N counts as the next larger *node*.
 
@@ -19,8 +19,8 @@ distribution bounds the whole block, because of three facts:
 A block whose bound is too large is cut in two. A single pool with a single count is decided with (almost) all N as
 nodes. With t colluders (``planning``), 2t members are known to the learner: ``low`` is smaller by 2t.
 
-Every truncated probability is charged: a distribution whose computed values sum to 1 - x adds at most
-x (1 - f - e^eps f) to delta.
+Truncation is accounted for: a distribution whose computed values sum to 1 - x adds at most x (1 - f - e^eps f) to
+delta.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ from p2p_labeldp.accounting.distributions.binomial import Floats, log_factorials
 Ints = npt.NDArray[np.int64]
 
 BATCH = 192  # blocks whose arrays are computed together; they stay in the processor's cache
-STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # from the first node to the others
+STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # offsets of the nodes from the first one
 MANY_NODES = 64  # a single case: every N is a node if there are at most this many
-TERMS = 12  # of a binomial tail; the others are bounded by a geometric series
-CUT = 1e-4  # of the target: what each truncated distribution may lack
+TERMS = 12  # terms of a binomial tail that are summed; a geometric series bounds the rest
+CUT = 1e-4  # mass that can be truncated from each distribution, as a share of the target delta
 FIRST_BLOCKS = ((0, 0, 11), (1, 1, 5), (2, 3, 4), (4, 8, 3), (9, 20, 2), (21, 70, 1), (71, 10**9, 1))
-"""j1, j2, and the number of blocks that the pools are divided into at first."""
+"""Initial blocks: the range j1, j2 of label counts, and the number of parts into which the pools are divided."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -66,11 +66,11 @@ class Rosters:
 
 
 def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
-    """For each roster a pool and a j whose delta is above ``room``; pool 0 if there is none."""
+    """Returns, for each roster, a pool size and a label count j whose delta exceeds ``room``. Size 0 means none."""
     pools, unlike = np.zeros_like(rosters.size), np.zeros_like(rosters.size)
     work = _first_blocks(rosters, lowest_pools(rosters.size, rosters.holding, rosters.room))
     while work.shape[1]:
-        holds = _ratios(rosters, work) <= 1  # not so if a number overflowed to NaN
+        holds = _ratios(rosters, work) <= 1  # false if an overflow gave NaN
         roster, first, last, least, most = work[:, ~holds]
         most = np.minimum(most, (np.maximum(1, last - rosters.known) - 1) // 2)
         single = (first == last) & (least == most)
@@ -91,15 +91,15 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
 
 
 def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) -> Floats:
-    """Delta of single pools, by a stricter rule: the worst of two label counts for each number of reports.
+    """Returns delta for single pools, taking the worse of two label counts separately for each number of reports.
 
-    Peers of earlier releases check their roster by this rule.
+    Peers of earlier releases check their roster by this stricter rule.
 
     Args:
         rosters: The rosters.
         roster: Number of the roster of each pool.
         pool: The pools.
-        unlike: The second count's j; the first one's is 0.
+        unlike: j of the second label count. The first has j = 0.
     """
     found = np.empty(len(roster))
     for start in range(0, len(roster), BATCH // 2):
@@ -117,7 +117,9 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
 
 
 def lowest_pools(size: Ints, holding: Ints, room: Floats) -> Ints:
-    """Pools below these hold h answers with probability at most ``room``, so they cannot cost more.
+    """Returns the smallest pool size that must be checked for each roster.
+
+    Smaller pools yield h answers with probability at most ``room``, so their delta cannot exceed it.
 
     Chernoff: P(Bin(s, x) >= h) <= exp(-s KL(h/s || x)) for x below h/s.
     """
@@ -149,7 +151,7 @@ def _first_blocks(rosters: Rosters, lowest: Ints) -> Ints:
 
 
 def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
-    """A bound on delta/room for each block (roster, first pool, last pool, j1, j2)."""
+    """Returns a bound on delta/room for each block (roster, first pool, last pool, j1, j2)."""
     roster, first, last, least, most = blocks
     unknown = np.maximum(1, first - rosters.known)
     low = unknown - (np.minimum(most, (unknown - 1) // 2) - least)
@@ -168,15 +170,15 @@ def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
 
 
 def rounding(size: Ints) -> Floats:
-    """ln s! is rounded to some units in its last place, and with it every probability."""
+    """Returns a bound on the error in delta that the rounding of ln s! causes, for each size s."""
     charged: Floats = 16 * np.spacing(log_factorials(int(size.max()))[size])
     return charged
 
 
 def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints, nodes: Ints) -> tuple[Floats, Floats]:
-    """The terms of the sum over ``nodes`` (see the module), for a rest of zeros and of ones."""
+    """Returns the terms of the module's sum over ``nodes``, once for majority label zero and once for one."""
     weights = _weights(rosters.size[roster], rosters.holding[roster], low, last, nodes)
-    weights[nodes == 0] = 0.0  # no report tells nothing
+    weights[nodes == 0] = 0.0  # without reports, nothing is revealed
     cut = np.maximum(CUT * rosters.room[roster], 1e-300)
     flip = rosters.flip[roster]
     zeros, ones = _divergences(low, unlike, flip, rosters.epsilon, np.maximum(nodes, 1), cut)
@@ -184,7 +186,10 @@ def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints,
 
 
 def _every_node(size: Ints, holding: Ints, known: int) -> Ints:
-    """h - 1, h, .., s, or MANY_NODES of them. Some answers come from ``known`` members: then N may be smaller."""
+    """Returns the nodes h - 1, h, .., s, thinned to at most ``MANY_NODES`` steps.
+
+    With ``known`` members the nodes start lower, because their answers do not count towards N.
+    """
     below = 1 + (known + math.ceil(6 * math.sqrt(known)) if known else 0)
     start = np.maximum(0, holding - below)
     span = size - start
@@ -198,13 +203,13 @@ def _nodes(size: Ints, holding: Ints, low: Ints, last: Ints, epsilon: float) -> 
     first = np.maximum(0, holding - 1 - gap - 2 * np.sqrt(gap).astype(np.int64))
     stretch = np.maximum(1, (size - holding) // 40)
     nodes = np.minimum(first[:, None] + STEPS * stretch[:, None], size[:, None])
-    # From N = eps low on, a round without a single one is evidence enough, and delta jumps.
+    # Delta jumps at N = eps low: from there on, a round without any reported one has a loss above eps.
     jump = np.clip(np.floor(epsilon * low).astype(np.int64), first, size)
     return np.sort(np.concatenate((nodes, holding[:, None] - 1, jump[:, None], size[:, None]), axis=1), axis=1)
 
 
 def _weights(size: Ints, holding: Ints, low: Ints, last: Ints, nodes: Ints) -> Floats:
-    """P(previous node < N <= node) P(at least h reports | N = node), shape of ``nodes``."""
+    """Returns P(previous node < N <= node) P(at least h reports | N = node), shape of ``nodes``."""
     logs = log_factorials(int(size.max()))
     start = nodes[:, 0]
     n = start[:, None] + np.arange(1, int((size - start).max()) + 1)
@@ -228,7 +233,7 @@ def _weights(size: Ints, holding: Ints, low: Ints, last: Ints, nodes: Ints) -> F
 
 
 def _tails(trials: Ints, probability: Floats, least: Ints) -> Floats:
-    """An upper bound on P(Bin(trials, probability) >= least), close to it; ``probability`` for each row."""
+    """Returns a tight upper bound on P(Bin(trials, probability) >= least). ``probability`` has one entry per row."""
     q = np.clip(probability, 1e-300, 1 - 1e-12)[:, None]
     logs = log_factorials(int(trials.max()))
     possible = (least <= trials) & (probability[:, None] > 0)
@@ -245,7 +250,7 @@ def _tails(trials: Ints, probability: Floats, least: Ints) -> Floats:
 
 
 def _half_widths(variance: Floats, cut: Floats) -> Ints:
-    """``binomial.half_width`` for an array."""
+    """Returns ``binomial.half_width`` for an array."""
     log = -np.log(cut)
     widths: Ints = np.ceil(log / 3 + np.sqrt(log * log / 9 + 2 * variance * log)).astype(np.int64)
     return widths
@@ -287,10 +292,12 @@ def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Flo
 def _divergences(
     low: Ints, unlike: Ints, flip: Floats, epsilon: float, reports: Ints, cut: Floats
 ) -> tuple[Floats, Floats]:
-    """delta(eps) of ``reports`` (n, nodes) from ``low`` members, ``unlike`` of whom differ from the rest of the others.
+    """Returns delta(eps) for each number of ``reports``, shape (n, nodes), drawn from ``low`` members.
+
+    Apart from the victim and ``unlike`` others, all members have the same label.
 
     Returns:
-        For a rest of zeros, and for a rest of ones, both in the direction from the victim's label 0 to 1.
+        The deltas if this common label is zero, and if it is one. Both are for the victim's label 0 against 1.
     """
     e = math.exp(epsilon)
     keep, lose = (1 - flip - e * flip)[:, None], (e * (1 - flip) - flip)[:, None]
@@ -327,7 +334,7 @@ def _divergences(
 def _window_of_reports(
     low: Ints, law: Floats, ones: Ints, middle: Floats, reports: Ints, cut: Floats
 ) -> tuple[Ints, Ints]:
-    """First and last number of reported ones that is evaluated."""
+    """Returns the first and last number of reported ones that is evaluated."""
     least, most = reports.min(axis=1), reports.max(axis=1)
     spread = (law * (ones[:, :-1] + 0.5 - (low * middle)[:, None]) ** 2).sum(axis=1) / low**2
     width = _half_widths(most**2 * spread + most * middle * (1 - middle), cut)
@@ -337,7 +344,10 @@ def _window_of_reports(
 
 
 def _powers(log_odds: Floats, first: Ints, count: int) -> Floats:
-    """odds^t for t = first .. first + count - 1, shape (n, shares, count): products of two, for fewer exponentials."""
+    """Returns odds^t for t = first .. first + count - 1, shape (n, shares, count).
+
+    Each power is a product of two factors, which saves calls of exp.
+    """
     eights = np.arange(0, count, 8)
     coarse = np.exp(np.minimum(log_odds[:, :, None] * (first[:, None] + eights)[:, None, :], 600.0))
     fine = np.exp(np.minimum(log_odds[:, :, None] * np.arange(8), 80.0))
@@ -347,7 +357,7 @@ def _powers(log_odds: Floats, first: Ints, count: int) -> Floats:
 
 
 def _binomial(trials: Ints, count: Ints, probability: Floats) -> Floats:
-    """P(Bin(trials, probability) = count), 0 for a count above ``trials``; all arguments are broadcast."""
+    """Returns P(Bin(trials, probability) = count), 0 for a count above ``trials``; all arguments are broadcast."""
     logs = log_factorials(int(trials.max()))
     k = np.minimum(count, trials)
     rest = trials - k

@@ -1,10 +1,10 @@
-"""The Gaussian mechanism, exactly: two normal laws of deviation 1 whose means are mu apart.
+"""Exact privacy of the Gaussian mechanism: two normal distributions with variance 1 whose means are mu apart.
 
 delta(eps) = Phi(mu/2 - eps/mu) - e^eps Phi(-mu/2 - eps/mu)      (Balle, Wang, ICML 2018, theorem 8)
 
-With s = mu/2 - eps/mu and t = mu/2 + eps/mu, t^2 - s^2 = 2 eps: the second term is the first times
-erfcx(t/sqrt 2) / erfcx(-s/sqrt 2), erfcx(x) = e^(x^2) erfc(x), and no exponent of the size of eps is ever formed.
-Epsilon by bisection, the end kept at which delta was evaluated and is not exceeded.
+With s = mu/2 - eps/mu and t = mu/2 + eps/mu, t^2 - s^2 = 2 eps: the second term is the first times erfcx(t/sqrt
+2) / erfcx(-s/sqrt 2), erfcx(x) = e^(x^2) erfc(x), and no exponent of the size of eps is ever formed. Epsilon is found
+by bisection, which returns the upper end of its interval.
 """
 
 from __future__ import annotations
@@ -26,18 +26,18 @@ TOLERANCE = 1e-10
 
 
 def delta(mu: float | Reals, epsilon: float) -> Reals:
-    """delta at ``epsilon``, elementwise over ``mu`` > 0."""
+    """Returns delta at ``epsilon``, elementwise over ``mu`` > 0."""
     means, eps = np.asarray(mu, dtype=np.float64), check_epsilon(epsilon)
     s, t = means / 2 - eps / means, means / 2 + eps / means
     ratio = special.erfcx(t / math.sqrt(2)) / special.erfcx(-s / math.sqrt(2))
-    return np.asarray(special.ndtr(s) * np.maximum(0.0, 1.0 - ratio))  # only rounding can make it 1
+    return np.asarray(special.ndtr(s) * np.maximum(0.0, 1.0 - ratio))  # ratio reaches 1 only by rounding
 
 
 def epsilon(mu: float, delta_: float) -> float:
-    """Least epsilon at ``delta_``, rounded up; infinite at 0.
+    """Returns the smallest epsilon at ``delta_``, rounded up. It is infinite for delta 0.
 
     Args:
-        mu: Sensitivity over deviation, above 0.
+        mu: Sensitivity divided by the standard deviation of the noise, above 0.
         delta_: At least 0 and below 1.
     """
     if isinstance(mu, bool) or not 0 < mu < math.inf:
@@ -46,7 +46,10 @@ def epsilon(mu: float, delta_: float) -> float:
 
 
 def least_epsilon(profile: Callable[[float], float], delta_: float) -> float:
-    """Least epsilon at which a decreasing ``profile`` is within ``delta_``, from above; infinite at 0."""
+    """Returns the smallest epsilon, rounded up, at which the decreasing function ``profile`` is at most ``delta_``.
+
+    It is infinite for delta 0.
+    """
     if delta_ == 0:
         return math.inf
     if profile(0.0) <= delta_:
@@ -65,8 +68,8 @@ def least_epsilon(profile: Callable[[float], float], delta_: float) -> float:
 def largest_mu(epsilon_: float, delta_: float) -> float:
     """The largest mu, rounded down, whose delta at ``epsilon_`` is within ``delta_``, which is above 0 and below 1.
 
-    Many adaptive Gaussian releases are one: their mu is the root of the sum of the squares (Dong, Roth and Su, arXiv
-    1905.02383, corollary 3.3).
+    Adaptive Gaussian releases compose to one Gaussian release, whose mu^2 is the sum of theirs (Dong, Roth and Su,
+    arXiv 1905.02383, corollary 3.3).
     """
     if check_delta(delta_) == 0:
         raise ConfigurationError("0 given; a number above 0 and below 1 is needed", field="delta")

@@ -1,21 +1,23 @@
 """Amplification by iteration: one pass of noisy projected gradient descent, of which only the last weights are seen.
 
-w <- Proj(w - eta (g + Z)), Z ~ N(0, sigma^2 I), for a convex, beta-smooth loss and eta <= 2/beta, so that every step
-without its noise brings no two points further apart. An example used j steps from the end (j = 1: the last one) is then
-hidden by the noise of j steps, as if it had been told once under mu_j = Delta/(sigma sqrt j), Delta the distance of
-neighbours' gradients (Feldman, Mironov, Talwar, Thakurta, arXiv 1808.06651, theorem 22; for Gaussian noise the
-trade-off, not only its Renyi divergences). ``learning.projected_sgd`` defines Delta: twice the Lipschitz constant
-between examples, and less between labels. For batches of b it is divided by b.
+w <- Proj(w - eta (g + Z)), Z ~ N(0, sigma^2 I), for a convex, beta-smooth loss and eta <= 2/beta, so that a step
+without noise is non-expansive. An example used j steps from the end (j = 1: the last one) is then hidden by the noise
+of j steps, as if it had been released once under mu_j = Delta/(sigma sqrt j), where Delta is the distance between
+neighbours' gradients (Feldman, Mironov, Talwar, Thakurta, arXiv 1808.06651, theorem 22; for Gaussian noise this holds
+for the trade-off function, not only for Renyi divergences). ``learning.projected_sgd`` defines Delta: twice the
+Lipschitz constant between examples, and less between labels. For batches of b it is divided by b.
 
 The last example has no amplification at all. So a statement about a data set needs one of
 
 - a uniformly random order that stays secret: delta(eps) is the mean over positions of the delta at mu_j;
-- a fixed order, priced at its worst position, or with m steps of noise alone appended: mu_j, j from m + 1 up.
+- a fixed order, evaluated at its worst position, or with m steps of noise alone appended: mu_j, j from m + 1 up.
 
-Quantiles over positions describe how most examples fare; they are no guarantee for the data set. Nor is a random order
-at delta = 1/n: publishing one random example satisfies it. Print it beside delta = 1/(10 n).
+Quantiles over positions describe most examples, but are no guarantee for the data set. A random order at delta = 1/n is
+not meaningful either, because publishing one random example satisfies it. Print the value at delta = 1/(10 n) beside
+it.
 
-Clipping gradients breaks the theorem for three classes or more: a clipped step can bring points apart. Bound features.
+Clipping gradients breaks the theorem for three classes or more: a clipped step can move points apart. Bound the
+features instead.
 """
 
 from __future__ import annotations
@@ -33,12 +35,12 @@ from p2p_labeldp.accounting.ranges import check_count, check_delta
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_STEPS = 10**7
-"""An array of as many doubles a few times over."""
+"""Maximum number of steps. The accountant needs several arrays with one double per step."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Iteration:
-    """One pass.
+    """Privacy accountant for one pass of noisy projected gradient descent.
 
     Args:
         steps: n/b, gradient steps, each with its own examples.
@@ -46,7 +48,7 @@ class Iteration:
         noise_only_steps: m, appended without a gradient.
 
     Raises:
-        ConfigurationError: A number out of range.
+        ConfigurationError: A number is out of range.
     """
 
     steps: int
@@ -64,28 +66,28 @@ class Iteration:
             )
 
     def mu(self, remaining: int) -> float:
-        """mu_j of an example used ``remaining`` = j gradient steps from the end, its own included: 1 to ``steps``."""
+        """Returns mu_j for an example that is used j = ``remaining`` steps from the end. The last step has j = 1."""
         if check_count(remaining, "remaining") > self.steps:
             raise ConfigurationError(f"{remaining} given; 1 to {self.steps} are possible", field="remaining")
         return 1.0 / (self.noise_multiplier * math.sqrt(remaining + self.noise_only_steps))
 
     def epsilon_at(self, remaining: int, delta: float) -> float:
-        """Upper bound at ``delta`` for that example."""
+        """Returns an upper bound on epsilon for an example that is used ``remaining`` steps from the end."""
         return gaussian.epsilon(self.mu(remaining), delta)
 
     def worst_epsilon(self, delta: float) -> float:
-        """Upper bound at ``delta`` in a fixed order: of the example used last."""
+        """Returns an upper bound on epsilon for a fixed order, in which the last example is the worst case."""
         return self.epsilon_at(1, delta)
 
     def random_order_epsilon(self, delta: float) -> float:
-        """Upper bound at ``delta`` in a secret, uniformly random order."""
+        """Returns an upper bound on epsilon for a secret, uniformly random order."""
         means = self._means()
         return gaussian.least_epsilon(lambda eps: float(gaussian.delta(means, eps).mean()), check_delta(delta))
 
     def quantile_epsilon(self, share: str | float | Fraction, delta: float) -> float:
-        """The least epsilon that bounds at least a ``share`` of the positions, above 0 and at most 1; 1 is the worst.
+        """Returns the smallest epsilon that holds for at least a ``share`` of the positions, with 0 < share <= 1.
 
-        No guarantee for the data set: the others are bounded by more.
+        For a share below 1 this is no guarantee for the data set: the other positions have a larger epsilon.
         """
         exact = share if isinstance(share, Fraction) else Fraction(str(share))
         if not 0 < exact <= 1:
@@ -93,7 +95,7 @@ class Iteration:
         return self.epsilon_at(1 + math.floor((1 - exact) * self.steps), delta)
 
     def renyi_at(self, remaining: int, alpha: float) -> float:
-        """Renyi divergence of order ``alpha`` > 1: alpha mu_j^2/2."""
+        """Returns Renyi divergence of order ``alpha`` > 1: alpha mu_j^2/2."""
         return _check_alpha(alpha) * self.mu(remaining) ** 2 / 2
 
     def random_order_renyi(self, alpha: float) -> float:

@@ -5,10 +5,10 @@ section 3.3; either direction of the pair is bounded)
 
     (a - 1) RDP(a) = log sum over k of C(a, k) (1-q)^(a-k) q^k e^((k^2 - k) / (2 z^2)).
 
-For others it is the integral that the sum solves, log E (1 - q + q e^((2x - 1) / (2 z^2)))^a over x ~ N(0, z^2), by
+For other orders we compute the equivalent integral, log E (1 - q + q e^((2x - 1) / (2 z^2)))^a over x ~ N(0, z^2), by
 the trapezoidal rule: the integrand is analytic up to |Im x| = pi z^2, so the error falls as e^(-2 pi^2 z^2 / h) with
 the step h. dp-accounting's series for these does not always converge, and its sum for integers is a loop, so its grid
-ends at 1024 and an epsilon below log(1/delta)/1024 can't be seen on it.
+ends at 1024 and an epsilon below log(1/delta)/1024 is out of its reach.
 """
 
 from __future__ import annotations
@@ -23,22 +23,22 @@ from scipy import special
 MAX_ORDER = 10**6
 FRACTIONS_UP_TO = 16
 _FRACTIONS = tuple(n + x / 10 for n in range(1, FRACTIONS_UP_TO) for x in range(1, 11))
-_HIGH_ORDERS = tuple(int(o) for o in np.unique(np.geomspace(64, MAX_ORDER, 57).round())[1:])  # four a doubling
+_HIGH_ORDERS = tuple(int(o) for o in np.unique(np.geomspace(64, MAX_ORDER, 57).round())[1:])  # four per doubling
 ORDERS: tuple[float, ...] = (*_FRACTIONS, *range(FRACTIONS_UP_TO + 1, 65), *_HIGH_ORDERS)
 LEAST_INTEGRATED = 0.05
-"""Noise multiplier below which the integral's step would be too small, and a chord between integers stands in."""
+"""Noise multiplier below which the integral's step would be too small. Integer orders are then interpolated."""
 _QUADRATURE = 1e-12
 _ROUNDING = 1e-14
-"""More than what gammaln's rounding, divided by the order, puts into a divergence."""
+"""Upper bound on the error that the rounding of gammaln, divided by the order, causes in a divergence."""
 _LAST_DIGITS = 1e-15
-"""More than what rounding takes from a moment that is so large that neither of the above shows in it."""
+"""Relative allowance for rounding, for moments so large that adding the two absolute allowances has no effect."""
 LEAST_NOISE, MOST_NOISE = 1e-100, 1e100
-"""Noise multipliers whose squares, and orders over them, are doubles. Less counts as none, and more as this."""
+"""Range of noise multipliers that can be evaluated in doubles. Less noise counts as none, and more as the maximum."""
 
 
 @lru_cache(maxsize=4096)
 def log_moment(order: int, noise_multiplier: float, sampling_probability: float) -> float:
-    """(a - 1) RDP(a) of one step at an integer order a >= 1, rounded up."""
+    """Returns (a - 1) RDP(a) of one step at an integer order a >= 1, rounded up."""
     if order == 1:
         return 0.0
     if sampling_probability == 1.0:
@@ -51,7 +51,7 @@ def log_moment(order: int, noise_multiplier: float, sampling_probability: float)
 
 
 def _log_moment_between(order: float, noise_multiplier: float, sampling_probability: float) -> float:
-    """The same at any order above 1."""
+    """Returns (a - 1) RDP(a) of one step at any order a > 1, by numerical integration, rounded up."""
     z, q = noise_multiplier, sampling_probability
     if q == 1.0:
         return order * (order - 1.0) / (2.0 * z**2)
@@ -64,12 +64,12 @@ def _log_moment_between(order: float, noise_multiplier: float, sampling_probabil
 
 
 def _at_least_0(moment: float) -> float:
-    """A moment is not negative; one that is not a number bounds nothing (and ``max`` would make it 0)."""
+    """Clamps a log moment to at least 0. NaN becomes infinity, where ``max`` alone would give an unsafe 0."""
     return math.inf if math.isnan(moment) else max(0.0, moment)
 
 
 def divergence(order: float, *, noise_multiplier: float, sampling_probability: float) -> float:
-    """Upper bound on RDP(order) of one step, ``order`` above 1."""
+    """Returns the upper bound on RDP(order) of one step, ``order`` above 1."""
     if noise_multiplier < LEAST_NOISE:
         return math.inf
     noise_multiplier = min(noise_multiplier, MOST_NOISE)
@@ -79,14 +79,14 @@ def divergence(order: float, *, noise_multiplier: float, sampling_probability: f
     if noise_multiplier >= LEAST_INTEGRATED:
         return _log_moment_between(order, noise_multiplier, sampling_probability) / (order - 1.0)
     ends = (log_moment(n, noise_multiplier, sampling_probability) for n in (low, low + 1))
-    return float(np.dot((low + 1 - order, order - low), tuple(ends))) / (order - 1.0)  # it is convex: a chord is above
+    return float(np.dot((low + 1 - order, order - low), tuple(ends))) / (order - 1.0)  # an upper bound, by convexity
 
 
 def epsilon(*, noise_multiplier: float, sampling_probability: float, steps: int, delta: float) -> float:
-    """Upper bound at ``delta`` of ``steps`` steps, neighbours differing by one participant more or less.
+    """Returns an upper bound on epsilon at ``delta`` after ``steps`` steps, for adding or removing one participant.
 
     Args:
-        noise_multiplier: z, deviation of the noise over the largest norm of one contribution; above 0.
+        noise_multiplier: z, standard deviation of the noise divided by the largest norm of one contribution; above 0.
         sampling_probability: q, above 0 and at most 1.
         steps: T, at least 1.
         delta: Above 0 and below 1.

@@ -1,11 +1,12 @@
-"""DP-SGD as it is accounted today: Gaussian noise on Poisson batches, composed by dp-accounting.
+"""Privacy accounting for DP-SGD: Gaussian noise on Poisson batches, composed by dp-accounting.
 
-Two relations of neighbours. In *add or remove* one example is there or not, as most published figures have it.
-*Replace* exchanges an example for another, or its label: what label differential privacy asks, and dearer, because the
-clipped gradient may turn round: the pair (1-q) N(0) + q N(1) against (1-q) N(0) + q N(-1), in units of the clip.
+There are two neighbouring relations. *Add or remove* adds or removes one example, and most published figures use it.
+*Replace* changes one example or its label, as label differential privacy requires. It gives a larger epsilon, because
+the clipped gradient can reverse: the pair is (1-q) N(0) + q N(1) against (1-q) N(0) + q N(-1), in units of the clipping
+norm.
 
-PLD rounds losses up to a grid, so it is an upper bound; RDP is an older one, for add or remove, looser but where
-epsilon is so small that the grid shows.
+The privacy loss distribution (PLD) rounds losses up to a grid, so it gives an upper bound. Renyi differential privacy
+(RDP) gives an older bound for add or remove. It is looser, unless epsilon is so small that the grid matters.
 """
 
 from __future__ import annotations
@@ -22,35 +23,40 @@ from p2p_labeldp.errors import ConfigurationError
 Relation = Literal["replace", "add_or_remove"]
 
 INTERVAL = 1e-4
-"""Grid of the losses of one step if they are between 1 and ``RANGE``. Smaller ones have a finer grid in proportion."""
+"""Grid spacing if the largest loss of one step is between 1 and ``RANGE``. It shrinks in proportion below 1."""
 RANGE = 12.0
-"""Larger losses, of noise below .9, have a coarser grid: time and memory grow with its points."""
+"""Loss above which the grid gets coarser, to limit time and memory. Noise multipliers below 0.9 reach it."""
 POINTS, MOST_POINTS = 60_000, 500_000
-"""Points of the coarser grid, on each side. T steps on a grid of d raise epsilon by up to 3 T d^2. So d is at most
-``INTERVAL`` sqrt(FINE_STEPS/T), if that needs no more than the larger number of points."""
+"""Usual and maximum number of points on each side of the coarser grid.
+
+T steps on a grid with spacing d raise epsilon by up to 3 T d^2. So d is at most ``INTERVAL`` sqrt(FINE_STEPS/T), unless
+that needs more than the maximum number of points.
+"""
 FINE_STEPS = 10_000
 LEAST_DELTA = 1e-12
-"""Below it the truncation of dp-accounting's convolutions makes every epsilon infinite or wrong."""
+"""Smallest supported delta. Below it, truncation in dp-accounting makes every epsilon infinite or wrong."""
 CONVOLUTION_ERROR = 2e-16
-"""Error per step, charged to delta: composing T steps raises rounded Fourier coefficients to the T-th power. Measured
-against the exact Gaussian mechanism it was up to 4e-17, and deltas below it came out too small, or negative."""
+"""Error per step, added to delta: composing T steps raises rounded Fourier coefficients to the T-th power.
+
+Measured against the exact Gaussian mechanism it was up to 4e-17, and deltas below it came out too small, or negative.
+"""
 
 PRECISION = 2e-3
 LEAST_NOISE, MOST_NOISE = 0.25, 1000.0
-"""Noise that is searched: below a quarter of the clip one step's losses fill the grid, and nobody trains there."""
+"""Search range for the noise multiplier. Below 0.25, which is unusual in training, one step's losses fill the grid."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SubsampledGaussian:
-    """T steps.
+    """Privacy accountant for T steps of the Gaussian mechanism on Poisson batches.
 
     Args:
-        noise_multiplier: Deviation of the noise over the clipping norm.
-        sampling_probability: q, with which each example is in a batch, on its own; above 0 and at most 1.
-        steps: T.
+        noise_multiplier: Standard deviation of the noise divided by the clipping norm.
+        sampling_probability: q in (0, 1]. Each example is in a batch independently with this probability.
+        steps: Number of steps, T.
 
     Raises:
-        ConfigurationError: A number out of range.
+        ConfigurationError: A number is out of range.
     """
 
     noise_multiplier: float
@@ -69,8 +75,10 @@ class SubsampledGaussian:
             )
 
     def pld_epsilon(self, delta: float, *, relation: Relation = "replace") -> float:
-        """Upper bound at ``delta``, at least 1e-12, by privacy loss distributions; infinite where the steps are so many
-        that their convolution's rounding hides ``delta``."""
+        """Returns an upper bound on epsilon at ``delta`` >= 1e-12, from privacy loss distributions.
+
+        It is infinite if the rounding error of composing all steps reaches ``delta``.
+        """
         from dp_accounting import NeighboringRelation
         from dp_accounting.pld import privacy_loss_distribution as pld
 
@@ -90,7 +98,7 @@ class SubsampledGaussian:
         return float(step.self_compose(self.steps).get_epsilon_for_delta(left))
 
     def rdp_epsilon(self, delta: float) -> float:
-        """Upper bound at ``delta``, add or remove, by Renyi divergences of orders up to 10^6."""
+        """Returns an upper bound on epsilon at ``delta`` for add or remove, from Renyi orders up to 10^6."""
         return renyi.epsilon(
             noise_multiplier=self.noise_multiplier,
             sampling_probability=self.sampling_probability,
@@ -110,13 +118,13 @@ class SubsampledGaussian:
 def noise_for(
     *, epsilon: float, delta: float, sampling_probability: float, steps: int, relation: Relation = "replace"
 ) -> float:
-    """A noise multiplier whose PLD epsilon at ``delta`` is within ``epsilon`` and at most .2 % below it.
+    """Returns a noise multiplier whose PLD epsilon at ``delta`` is between 99.8% and 100% of ``epsilon``.
 
-    Where logarithms are nearly on a line, a chord finds the multiplier in a few of the accountant's half seconds. Only
-    what was evaluated and holds is returned.
+    Each evaluation takes about half a second. Log epsilon is almost linear in log noise, so a few secant steps are
+    enough. The returned multiplier was itself evaluated and meets the target.
 
     Raises:
-        ConfigurationError: No multiplier up to 1000 does.
+        ConfigurationError: No multiplier up to 1000 meets the target.
     """
 
     def spent(noise: float) -> float:
@@ -127,10 +135,10 @@ def noise_for(
 
 
 def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
-    """A noise multiplier at which ``spent``, which falls with it, is within ``epsilon`` and at most .2 % below.
+    """Returns a noise multiplier at which the decreasing function ``spent`` is 99.8% to 100% of ``epsilon``.
 
     Raises:
-        ConfigurationError: No multiplier up to 1000 does.
+        ConfigurationError: No multiplier up to 1000 meets the target.
     """
     if isinstance(epsilon, bool) or not 0 < epsilon < math.inf:
         raise ConfigurationError(f"{epsilon} given; a finite number above 0 is needed", field="epsilon")
@@ -140,7 +148,7 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     while at_high > epsilon:
         low, at_low, high = high, at_high, 2 * high
         if high > MOST_NOISE:
-            raise ConfigurationError(f"{epsilon} given; more is needed at this delta", field="epsilon")
+            raise ConfigurationError(f"{epsilon} given; this delta needs a larger epsilon", field="epsilon")
         at_high = spent(high)
     while at_high < epsilon * (1 - PRECISION) and high > low * (1 + 1e-6):
         middle = math.sqrt(low * high)

@@ -1,7 +1,7 @@
 """Adds up different releases of the same labels.
 
 - ``releases``: kinds of releases, with their guarantee against every adversary
-- ``label_rounds``: the kind that this package is about, rounds of flipped labels
+- ``label_rounds``: rounds of flipped labels
 - ``history``: which label was in which releases
 - ``composing``: epsilon and delta of several releases together
 - ``privacy_profile``: delta over epsilon as an array, and as a privacy loss distribution

@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
 LEAST_DELTA = 1e-12
-"""Below it, what dp-accounting truncates makes every epsilon infinite."""
+"""Smallest delta for convolution. Below it, truncation in dp-accounting makes every epsilon infinite."""
 CONVOLUTION_ERROR = 1e-15
-"""Error of each convolution, charged to delta."""
+"""Error of each convolution, added to delta."""
 
 Counts = Mapping[Release, int]
 """Number of independent releases of each kind."""
@@ -32,7 +32,7 @@ AnyRelease = TypeVar("AnyRelease", bound=Release)
 
 
 def epsilon(releases: Counts, view: str, delta: float) -> float:
-    """Smallest epsilon at ``delta`` that is known to hold for all releases together; 0 for none."""
+    """Returns the smallest epsilon at ``delta`` that is known to hold for all releases together; 0 for none."""
     target, count = check_delta(delta), sum(releases.values())
     if count <= 1:
         return max((release.epsilon(view, target) for release in releases), default=0.0)
@@ -43,7 +43,7 @@ def epsilon(releases: Counts, view: str, delta: float) -> float:
 
 
 def delta(releases: Counts, view: str, epsilon: float) -> float:
-    """Smallest delta at ``epsilon`` that is known to hold for all releases together."""
+    """Returns the smallest delta at ``epsilon`` that is known to hold for all releases together."""
     target, count = check_epsilon(epsilon), sum(releases.values())
     if count <= 1:
         return max((release.delta(view, target) for release in releases), default=0.0)
@@ -51,10 +51,10 @@ def delta(releases: Counts, view: str, epsilon: float) -> float:
 
 
 def losses(releases: Counts, view: str) -> PrivacyLossDistribution:
-    """The privacy loss distribution of all releases together.
+    """Returns the privacy loss distribution of all releases together.
 
     Raises:
-        UnsupportedComposition: None are given.
+        UnsupportedComposition: ``releases`` is empty.
     """
     if not releases:
         raise UnsupportedComposition("nothing was released, so there is no privacy loss to compose")
@@ -73,7 +73,7 @@ def _composed(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLos
 
 
 def kinds(releases: Sequence[AnyRelease]) -> list[AnyRelease]:
-    """Returns the kind of each release: one release that bounds all that differ only in their clusters."""
+    """Replaces each release by its kind: a common bound for all releases that differ only in their clusters."""
     found: list[AnyRelease] = []
     places = []
     for release in releases:

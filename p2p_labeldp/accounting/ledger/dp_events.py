@@ -1,7 +1,7 @@
-"""Exchange with dp-accounting: its events as releases of this package, and back.
+"""Converts dp-accounting's events to releases of this package, and back.
 
-An event's noise multiplier is the noise over what one example adds to a sum. Here neighbours differ in one label, so an
-example is exchanged for another (``REPLACE_ONE`` there) and the sum can change by twice as much.
+An event's noise multiplier is relative to the contribution of one example to a sum. Here neighbours differ in one
+label, so an example is exchanged for another (``REPLACE_ONE`` there) and the sum can change by twice as much.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from p2p_labeldp.errors import UnsupportedComposition
 
 
 def releases_of(event: Any, count: int = 1) -> list[NoisySteps | PureRelease]:
-    """The releases of a ``DpEvent`` that happened ``count`` times.
+    """Returns the releases of a ``DpEvent`` that happened ``count`` times.
 
     Raises:
         UnsupportedComposition: An event that has no equivalent here.
@@ -49,7 +49,7 @@ def releases_of(event: Any, count: int = 1) -> list[NoisySteps | PureRelease]:
 
 
 def event_of(releases: Counts) -> Any:
-    """One ``DpEvent`` for all releases.
+    """Returns one ``DpEvent`` for all releases.
 
     Raises:
         UnsupportedComposition: dp-accounting has no event for one of them.

@@ -18,7 +18,7 @@ from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 
 AnyRelease: TypeAlias = LabelRounds | MaskedSums | NoisySteps | PureRelease | UpdateRounds
 Subset: TypeAlias = tuple[int, ...]
-"""Places of releases in a history."""
+"""Indices of releases in a history."""
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
@@ -27,7 +27,7 @@ class History:
 
     Args:
         releases: All releases, in their order.
-        unnamed: Releases that a label without an id was in together. Every peer can have such a label.
+        unnamed: Sets of releases that can contain the same label, recorded without peer ids. They apply to every peer.
         of_peer: Further releases of each peer with an id.
     """
 
@@ -39,7 +39,7 @@ class History:
         """Adds releases of the labels of ``peers``, or of all labels.
 
         Raises:
-            ConfigurationError: ``peers`` are not different ids.
+            ConfigurationError: ``peers`` is empty, or has a missing or repeated id.
         """
         releases = (*self.releases, *more)
         places = tuple(range(len(self.releases), len(releases)))
@@ -67,22 +67,22 @@ class History:
         return replace(self, releases=tuple(releases))
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Largest epsilon of a label."""
+        """Returns the largest epsilon of a label."""
         return max(composing.epsilon(counts, view, delta) for counts in self.worst_counts)
 
     def delta(self, view: str, epsilon: float) -> float:
-        """Largest delta of a label."""
+        """Returns the largest delta of a label."""
         return max(composing.delta(counts, view, epsilon) for counts in self.worst_counts)
 
     @property
     def default_delta(self) -> float | None:
-        """1/s^2 of the smallest cluster; None if there is none of two or more."""
+        """1/s^2 for the smallest cluster; None if there is no cluster, or one with a single member."""
         sizes = [release.smallest for release in self.releases if isinstance(release, LabelRounds)]
         return 1 / min(sizes) ** 2 if min(sizes, default=1) > 1 else None
 
     @property
     def subsets(self) -> set[Subset]:
-        """Releases that some label was in together."""
+        """The sets of releases that contain the same label."""
         own = set(self.of_peer.values()) or {()}
         return {unnamed + one for unnamed in self.unnamed for one in own}
 

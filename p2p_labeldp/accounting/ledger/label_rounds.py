@@ -1,4 +1,4 @@
-"""Rounds of flipped labels, as an accountant adds them up: the same answers as ``views``, for all clusters together.
+"""Rounds of flipped labels as a release for the accountant. It extends ``views`` to all clusters together.
 
 Clusters are disjoint and a label is in one of them, so the worst cluster counts, not the sum.
 """
@@ -30,18 +30,18 @@ if TYPE_CHECKING:
 ROSTER_POINTS = 40
 """Points at which the profile of a roster is evaluated. Each takes 30 ms at 100 members."""
 LEAST_DELTA = 1e-14
-"""Smallest delta at which they are close together."""
+"""Smallest delta down to which the evaluation points of a roster's profile are densely spaced."""
 
 
 class Members(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """One cluster."""
+    """Size, flip probability and minimum number of answers of one cluster."""
 
     size: int
-    """s, at least 1."""
+    """Number of members, at least 1."""
     flip_probability: float
-    """f, 0 to (K - 1)/K."""
+    """Probability of a flip, from 0 to (K - 1)/K for K classes."""
     holding_minimum: int | None = None
-    """h of a roster whose members may fail to answer; None if all answer."""
+    """Minimum number of members that must hold an answer before any reports; None if all members answer."""
 
 
 class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="labels"):
@@ -50,11 +50,11 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
     clusters: tuple[Members, ...]
     """Disjoint clusters."""
     num_classes: int = 2
-    """K."""
+    """Number of classes."""
     rounds: int = 1
     """Rounds in which the same flipped labels are reported."""
     exchange: str = RESAMPLE
-    """``resample``, or ``permute``: a trusted shuffler."""
+    """``resample`` for the peer protocol, or ``permute`` for a trusted shuffler."""
     reports: int | None = None
     """Reports of each round and cluster; as many as members if None."""
     target_epsilon: float | None = None
@@ -73,7 +73,9 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         if again and (
             self.exchange == PERMUTE or any(members.holding_minimum is not None for members in self.clusters)
         ):
-            raise UnsupportedComposition("only rounds in which all members answer are accounted for more than once")
+            raise UnsupportedComposition(
+                "repeated rounds and a given number of reports need resampling in which all members answer"
+            )
 
     @property
     def smallest(self) -> int:
@@ -81,7 +83,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return min(members.size for members in self.clusters)
 
     def joined(self, other: Release) -> LabelRounds | None:
-        """Release with the clusters of both, if they differ in nothing else and were planned for the same target."""
+        """Returns one release with the clusters of both, or None unless both have the same target and other fields."""
         if self.target_epsilon is None or not isinstance(other, LabelRounds):
             return None
         if msgspec.structs.replace(self, clusters=other.clusters) != other:
@@ -89,23 +91,23 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return msgspec.structs.replace(self, clusters=tuple(dict.fromkeys(self.clusters + other.clusters)))
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Epsilon of ``views`` in the worst cluster."""
+        """Returns epsilon at ``delta`` for the worst cluster."""
         if not self.is_exact(view) and self._keeps_target(view, delta):
             assert self.target_epsilon is not None
             return self.target_epsilon
         return max(self._epsilon(members, colluders_of(view), delta) for members in self.clusters)
 
     def delta(self, view: str, epsilon: float) -> float:
-        """The hockey-stick divergence in the worst cluster."""
+        """Returns the hockey-stick divergence in the worst cluster."""
         return max(self._delta(members, colluders_of(view), epsilon) for members in self.clusters)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """From the largest profile of all clusters."""
+        """Returns the privacy loss distribution of the pointwise maximum of the clusters' profiles."""
         profiles = [self._profile(members, colluders_of(view)) for members in self.clusters]
         return privacy_profile.losses(np.maximum.reduce(profiles))
 
     def is_exact(self, view: str) -> bool:
-        """Whether two classes are released, all members answer, and no cluster is too large for the exact account.
+        """Whether two classes are released, all members answer, and no cluster is too large for the exact calculation.
 
         For a coalition, only the local value is exact.
         """
@@ -115,13 +117,13 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return colluders == 0 and self.num_classes == 2 and all(self._is_exact(one) for one in self.clusters)
 
     def describe(self) -> str:
-        """Sizes of the clusters, and the number of rounds."""
+        """Returns a short text with the cluster sizes and the number of rounds."""
         sizes = sorted({members.size for members in self.clusters})
         said = f"{sizes[0]}" if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
         return f"labels, clusters of {said}" + (f", {self.rounds} rounds with the same flips" * (self.rounds > 1))
 
     def _keeps_target(self, view: str, delta: float) -> bool:
-        """Whether the target of the flips holds at ``delta``. This takes less time than to find epsilon."""
+        """Returns whether the planned epsilon holds at ``delta``. This is faster than computing epsilon."""
         if self.target_epsilon is None or colluders_of(view) != 0 or self.smallest < 2 or self._repeated:
             return False
         return delta == planning.roster_delta(self.smallest) and all(
@@ -175,13 +177,13 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return loss_at_epsilon(_binary(everybody), epsilon).delta
 
     def _profile(self, members: Members, colluders: int | None) -> Floats:
-        """Delta at each of ``EPSILONS``."""
+        """Returns the delta at each of ``EPSILONS``."""
         alone = privacy_profile.local(self._classes(members, 1, 1))
         if colluders is None or colluders >= members.size:
             return alone
         if members.holding_minimum is not None:
             alike = self._hidden(self._classes(members, members.size, members.size))
-            levels = np.geomspace(alike[0], LEAST_DELTA, ROSTER_POINTS)  # at equal steps of log(delta) chords are near
+            levels = np.geomspace(alike[0], LEAST_DELTA, ROSTER_POINTS)  # equal steps in log(delta) interpolate well
             places = np.unique([0, *np.searchsorted(-alike, -levels), np.count_nonzero(alone)])
             deltas = [self._delta(members, colluders, float(EPSILONS[place])) for place in places]
             between: Floats = np.interp(np.exp(EPSILONS), np.exp(EPSILONS[places]), deltas)
@@ -196,7 +198,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return self._hidden(self._classes(members, members.size, self._reports(members)))
 
     def _hidden(self, classes: Classes) -> Floats:
-        """Profile of the reports from these members, of a permutation if there is no number of reports."""
+        """Returns the privacy profile of resampling among these members, or of a shuffle if ``reports`` is None."""
         if self.num_classes > 2:
             return privacy_profile.of_classes(classes, shuffled=classes.reports is None)
         return privacy_profile.of_cluster(_binary(classes))
@@ -223,7 +225,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         )
 
     def _reports(self, members: Members) -> int:
-        """Number of reports of all rounds together."""
+        """Returns the number of reports of all rounds together."""
         return self.rounds * (members.size if self.reports is None else self.reports)
 
 

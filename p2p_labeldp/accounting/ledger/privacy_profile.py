@@ -32,17 +32,17 @@ if TYPE_CHECKING:
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
 INTERVAL = 1e-4
-"""Grid of privacy losses. Only distributions on one grid can be composed; it is dp-accounting's default."""
+"""Spacing of the grid of privacy losses: dp-accounting's default. Composition needs the same grid everywhere."""
 LARGEST_LOSS = 60.0
-"""Last point of a profile. What exceeds it counts as infinite loss."""
+"""Largest epsilon of a profile. Larger losses count as infinite."""
 _GROWTH = 1.005
-"""From one point to the next, where that is more than a step of the grid: epsilon comes out at most .5 % too large."""
+"""Ratio of consecutive epsilons of a profile, at least one grid step apart. It overstates epsilon by at most 0.5%."""
 _PRECISION = 1e-4
-"""Relative, of the label count that is searched for."""
+"""Relative tolerance on epsilon in the search for the worst label count."""
 MOST_VARIANCE = 2e4
 """Largest variance of the reported ones at which the whole profile of a cluster is evaluated."""
 _NEGLIGIBLE = 1e-16
-"""Delta beyond which the points of a profile are left out."""
+"""Delta below which the points of a profile are left out."""
 
 
 def _points() -> npt.NDArray[np.int64]:
@@ -54,7 +54,7 @@ def _points() -> npt.NDArray[np.int64]:
 
 _STEPS = _points()
 EPSILONS: Floats = (_STEPS * INTERVAL).astype(np.float64)
-"""Where a profile is evaluated: 0 to 60."""
+"""Epsilons at which a profile is evaluated, from 0 to 60."""
 
 
 def pure(epsilon: float) -> Floats:
@@ -65,7 +65,7 @@ def pure(epsilon: float) -> Floats:
 
 
 def of_pair(pair: Pair) -> Floats:
-    """Profile of two distributions, in the direction left to right."""
+    """Returns the profile of two distributions, in the direction left to right."""
     seen = pair.left > 0
     left, right = pair.left[seen], pair.right[seen]
     with np.errstate(divide="ignore"):
@@ -79,17 +79,17 @@ def of_pair(pair: Pair) -> Floats:
 
 
 def is_affordable(cluster: Cluster) -> bool:
-    """Whether ``of_cluster`` evaluates the cluster itself, not an upper bound."""
+    """Returns whether ``of_cluster`` evaluates the cluster itself, not an upper bound."""
     return accounted(cluster, MOST_VARIANCE) == cluster
 
 
 @lru_cache(maxsize=1024)
 def of_cluster(cluster: Cluster) -> Floats:
-    """Profile of one cluster of two classes against the learner, over all label counts and both directions.
+    """Returns the profile of one cluster of two classes against the learner, over all label counts and both directions.
 
-    Branch and bound over blocks of label counts, as for epsilon at 1/s^2, where the result is nearly exact. The blocks
-    that are left cover all counts, and each bounds the whole profile of its counts. Above ``MOST_VARIANCE`` it is an
-    upper bound, as in ``exact_loss``.
+    Branch and bound splits the label counts into blocks. It optimises for delta = 1/s^2, where the result is nearly
+    exact. The blocks that are left cover all counts, and each bounds the whole profile of its counts. Above
+    ``MOST_VARIANCE`` it is an upper bound, as in ``exact_loss``.
     """
     found = accounted(cluster, MOST_VARIANCE)
     if found is None:
@@ -117,7 +117,7 @@ def of_cluster(cluster: Cluster) -> Floats:
 
 
 def _cover(blocks: list[tuple[int, int]], pool: int) -> list[tuple[int, int]]:
-    """The smallest blocks that cover 0 .. pool - 1 without a gap."""
+    """Returns the smallest blocks that cover 0 .. pool - 1 without a gap."""
     last: dict[int, int] = {pool: pool}
     for low, high in sorted(blocks, key=lambda block: (-block[0], block[1])):
         if high + 1 in last and low not in last:
@@ -130,7 +130,7 @@ def _cover(blocks: list[tuple[int, int]], pool: int) -> list[tuple[int, int]]:
 
 
 def of_classes(classes: Classes, *, shuffled: bool = False) -> Floats:
-    """Profile of one cluster of more than two classes: the smallest of the bounds in ``multiclass``.
+    """Returns the profile of one cluster of more than two classes: the smallest of the bounds in ``multiclass``.
 
     The true profile is convex in e^epsilon, so it is also below the largest convex function under these bounds.
     """
@@ -141,7 +141,7 @@ def of_classes(classes: Classes, *, shuffled: bool = False) -> Floats:
 
 
 def local(classes: Classes) -> Floats:
-    """Profile of one flipped label: [1 - f - e^epsilon f/(K - 1)]_+."""
+    """Returns the profile of one flipped label: [1 - f - e^epsilon f/(K - 1)]_+."""
     return np.maximum(0.0, 1 - classes.flip_probability - np.exp(EPSILONS) * classes.other)
 
 
@@ -165,7 +165,10 @@ def _convex(profile: Floats) -> Floats:
 
 
 def losses(profile: Floats) -> PrivacyLossDistribution:
-    """A distribution whose hockey-stick divergence is the profile at its points, and at most its chords between."""
+    """Converts a profile to a privacy loss distribution.
+
+    Its hockey-stick divergence equals the profile at ``EPSILONS``, and is at most the profile's chords in between.
+    """
     from dp_accounting.pld import pld_pmf
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
@@ -179,5 +182,5 @@ def losses(profile: Floats) -> PrivacyLossDistribution:
 
 
 def no_privacy() -> PrivacyLossDistribution:
-    """The distribution of a release whose loss is always infinite."""
+    """Returns the distribution of a release whose loss is always infinite."""
     return losses(np.ones(EPSILONS.size))

@@ -1,7 +1,8 @@
 """Releases that an accountant can add up, each with its guarantee against every adversary.
 
 Neighbouring data sets differ in one label. Adversaries have the names of ``views``: ``learner``, ``learner+t`` with t
-colluding members, ``learner+all`` with all of them; and ``models``, who sees only what the learner publishes.
+colluding members, ``learner+all`` with all of them; and ``models``, an adversary that sees only what the learner
+publishes.
 
 A release answers three questions about an adversary: epsilon at a delta, delta at an epsilon, and its privacy loss
 distribution, by which different releases are composed.
@@ -34,7 +35,7 @@ LEARNER, EVERYBODY, MODELS = "learner", "learner+all", "models"
 
 
 def colluders_of(view: str) -> int | None:
-    """Number of members that collude with the learner; None if all do.
+    """Returns the number of members that collude with the learner; None if all do.
 
     Raises:
         ConfigurationError: No adversary has this name.
@@ -52,30 +53,30 @@ def colluders_of(view: str) -> int | None:
 
 
 class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
-    """One release. Subclasses are its kinds, and define the methods that raise here; their tags are in users' files."""
+    """Base class of all releases. The tags of its subclasses are stored in users' files."""
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Upper bound at ``delta``."""
+        """Returns an upper bound on epsilon at ``delta`` against the adversary ``view``."""
         raise NotImplementedError
 
     def delta(self, view: str, epsilon: float) -> float:
-        """Upper bound at ``epsilon``."""
+        """Returns an upper bound on delta at ``epsilon`` against the adversary ``view``."""
         raise NotImplementedError
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """A privacy loss distribution that dominates the release, on the grid of ``privacy_profile``."""
+        """Returns a privacy loss distribution that dominates the release, on the grid of ``privacy_profile``."""
         raise NotImplementedError
 
     def is_exact(self, view: str) -> bool:
-        """Whether epsilon and delta are exact, not upper bounds."""
+        """Returns whether epsilon and delta are exact, not upper bounds."""
         raise NotImplementedError
 
     def joined(self, other: Release) -> Self | None:
-        """One release that bounds both, or None if it does not exist."""
+        """Returns one release that bounds both, or None if it does not exist."""
         return None
 
     def describe(self) -> str:
-        """The release in a few words."""
+        """Returns the release in a few words."""
         raise NotImplementedError
 
 
@@ -84,13 +85,13 @@ UNIFORM_RR = "uniform_rr"
 NO_NOISE = 1e-6
 """Noise multiplier that stands for shares too small to count; it gives an epsilon of 10^12."""
 LARGEST_COMPOSED = 600.0
-"""Epsilon above which probabilities lose their digits, so that pure releases are only added up."""
+"""Epsilon above which probabilities underflow. The epsilons of pure releases are then simply added."""
 LEAST_NOISE = 0.1
-"""Noise multiplier of a Gaussian mechanism below which its losses have no place on the grid and count as infinite."""
+"""Noise multiplier of a Gaussian mechanism below which its losses exceed the grid and count as infinite."""
 
 
 class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="pure"):
-    """Labels released with epsilon-label differential privacy at delta 0, against all adversaries but a curator.
+    """Labels released with epsilon-label differential privacy at delta 0, against all adversaries except a curator.
 
     With ``with_members`` another epsilon holds if members help the learner."""
 
@@ -113,7 +114,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return self.level if self.with_members is None or view == LEARNER else self.with_members
 
     def epsilon(self, view: str, delta: float) -> float:
-        """The level of one release. For several, that of as many randomized responses."""
+        """Returns ``level`` for one release, and otherwise the epsilon of ``times`` composed randomized responses."""
         total = self.times * self._level(view)
         if self.times == 1:
             return total
@@ -121,7 +122,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return min(total, found) if found < LARGEST_COMPOSED else total
 
     def delta(self, view: str, epsilon: float) -> float:
-        """Delta of as many randomized responses."""
+        """Returns the delta of ``times`` composed randomized responses."""
         if epsilon >= self.times * self._level(view):
             return 0.0
         return self._responses(view).delta(min(epsilon, LARGEST_COMPOSED))
@@ -138,17 +139,17 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return Pair(left=left, right=left * np.exp(-np.maximum(losses, 0.0)), omitted=2 * TAIL)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """Losses of as many randomized responses."""
+        """Returns the privacy loss distribution of ``times`` composed randomized responses."""
         if self.times * self._level(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
             return privacy_profile.losses(privacy_profile.of_pair(self._responses(view)))
         return privacy_profile.losses(privacy_profile.pure(self._level(view))).self_compose(self.times)
 
     def is_exact(self, view: str) -> bool:
-        """True for one randomized response."""
+        """Returns True for one randomized response."""
         return self.mechanism == UNIFORM_RR and self.times == 1
 
     def describe(self) -> str:
-        """Mechanism and level."""
+        """Returns a short text with the mechanism, its epsilon and the number of releases."""
         again = f", {self.times} times" if self.times > 1 else ""
         return f"{self.mechanism} at epsilon {self.level:.4g}{again}"
 
@@ -157,7 +158,7 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
     """Steps of DP-SGD, by a trusted trainer: a model that every adversary sees."""
 
     noise_multiplier: float
-    """Standard deviation of the noise over the clipping norm."""
+    """Standard deviation of the noise divided by the clipping norm."""
     sampling_probability: float
     """Probability with which each example is in a batch."""
     steps: int
@@ -167,27 +168,27 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
         self._mechanism()
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Exact without sampling, else by privacy loss distributions; infinite at a delta below 1e-12."""
+        """Returns epsilon, exact without sampling. With sampling it is a PLD bound, infinite for delta below 1e-12."""
         if self.sampling_probability == 1:
             return gaussian.epsilon(self._mu, delta)
         return self._mechanism().pld_epsilon(delta) if delta >= LEAST_DELTA else math.inf
 
     def delta(self, view: str, epsilon: float) -> float:
-        """Exact without sampling, else by privacy loss distributions."""
+        """Returns delta: exact without sampling, otherwise a bound from the privacy loss distribution."""
         if self.sampling_probability == 1:
             return float(gaussian.delta(self._mu, epsilon))
         return min(1.0, float(self.losses(view).get_delta_for_epsilon(epsilon)) + 2e-16 * self.steps)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """Losses of a clipped gradient that can reverse when its label changes."""
+        """Returns the privacy loss distribution, given that a changed label can reverse a clipped gradient."""
         return _noisy_steps(self)
 
     def is_exact(self, view: str) -> bool:
-        """Without sampling, all steps are one Gaussian mechanism."""
+        """Returns True without sampling, because all steps then compose to one Gaussian mechanism."""
         return self.sampling_probability == 1
 
     def describe(self) -> str:
-        """The three numbers."""
+        """Returns a short text with the steps, the noise multiplier and the sampling probability."""
         return f"DP-SGD, {self.steps} steps, noise {self.noise_multiplier:g}, sampling {self.sampling_probability:g}"
 
     @property
@@ -201,14 +202,14 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
 
 
 class SeenInPart(Release, frozen=True, kw_only=True):
-    """A release of which each adversary sees another part. Subclasses define ``_seen``."""
+    """A release of which each adversary sees a different part. Subclasses define ``_seen``."""
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Epsilon of the part that the adversary sees."""
+        """Returns the epsilon of the part that the adversary sees."""
         return self._seen(view).epsilon(view, delta)
 
     def delta(self, view: str, epsilon: float) -> float:
-        """Delta of the part that the adversary sees."""
+        """Returns the delta of the part that the adversary sees."""
         return self._seen(view).delta(view, epsilon)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
@@ -216,7 +217,7 @@ class SeenInPart(Release, frozen=True, kw_only=True):
         return self._seen(view).losses(view)
 
     def is_exact(self, view: str) -> bool:
-        """False: a part may reveal less than its bound allows."""
+        """Returns False: a part may reveal less than its bound allows."""
         return False
 
     def _seen(self, view: str) -> Release:
@@ -227,9 +228,9 @@ class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
     """Masked sums of features or updates, with Gaussian noise that the members add in shares."""
 
     sums: NoisySteps
-    """What the learner sees with up to ``colluders`` members."""
+    """The release that the learner sees together with at most ``colluders`` members."""
     own: NoisySteps
-    """What it can see with more: one member's values with its own noise."""
+    """The release that the learner can see with more colluders: one member's values with only its own noise."""
     colluders: int
     """Number of malicious members that the noise allows for."""
 
@@ -239,7 +240,8 @@ class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
     ) -> Self:
         """Returns the release of ``rounds`` sums of ``numbers`` integers, which a label moves by at most 2 ``norm``.
 
-        The noise counts as smaller by the share 10^4 tau. From epsilon = .001 on, this covers the tau of integers.
+        The noise is divided by 1 + 10^4 tau. For epsilon >= 0.001 this covers tau, the allowance for discrete noise in
+        ``gaussian_shares``.
         """
 
         def steps(honest: int) -> NoisySteps:
@@ -254,7 +256,7 @@ class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
         return cls(sums=steps(group.honest), own=steps(1), colluders=group.colluders)
 
     def describe(self) -> str:
-        """Rounds and colluders."""
+        """Returns a short text with the numbers of rounds and tolerated colluders."""
         return f"masked sums, {self.sums.steps} rounds, for up to {self.colluders} malicious members"
 
     def _seen(self, view: str) -> Release:
@@ -277,7 +279,7 @@ class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
         check_count(self.reports, "reports")
 
     def describe(self) -> str:
-        """Rounds and reports."""
+        """Returns a short text with the numbers of rounds and reports, and the epsilon of a report."""
         return f"updates, {self.models.steps} rounds, up to {self.reports} reports at epsilon {self.report_epsilon:g}"
 
     def _seen(self, view: str) -> Release:

@@ -1,3 +1,3 @@
-"""Upper bounds for rounds of updates."""
+"""Privacy accounting for rounds of model updates."""
 
 from __future__ import annotations

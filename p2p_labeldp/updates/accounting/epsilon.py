@@ -3,9 +3,9 @@
 *Central.* Each of N peers takes part in a round with probability q, independently. The learner clips each report to
 norm rho, adds the reports up, divides by the expected cohort q N, and adds N(0, sigma^2 I). The divisor is public, and
 the actual cohort size is not. In units of rho this is Gaussian noise of standard deviation z = sigma q N / rho on a
-Poisson sample, T times (``subsampled``). It protects a peer against an adversary that sees the models but not who took
-part. Neighbouring runs contain all reports of a peer or none. That the peer is one of the N is public, because if all
-places are taken, another peer would have its place. A budget that ends a peer's participation only lowers its
+Poisson sample, T times (``subsampled_gaussian``). It protects a peer against an adversary that sees the models but not
+who took part. Neighbouring runs contain all reports of a peer or none. That the peer is one of the N is public, because
+if all places are taken, another peer would have its place. A budget that ends a peer's participation only lowers its
 probability to take part, whatever happened before. Two accountants give upper bounds, so the smaller one holds.
 
 *Local.* The learner sees which report is whose, so the central guarantee does not apply to it. One report has epsilon
@@ -51,12 +51,12 @@ only RDP is used."""
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rounds:
-    """T rounds with N peers and reports of norm at most rho.
+    """Central privacy accountant for T rounds with N peers and reports of norm at most rho.
 
     Args:
         population: N, peers that can take part in each round.
         sampling_rate: q, the probability that a peer takes part in a round; above 0 and at most 1.
-        rounds: T.
+        rounds: Number of rounds, T.
         projection: rho, above 0.
 
     Raises:
@@ -76,15 +76,15 @@ class Rounds:
 
     @property
     def expected_cohort(self) -> float:
-        """q N."""
+        """Expected number of peers that take part in a round, q N."""
         return self.sampling_rate * self.population
 
     def noise_multiplier(self, sigma: float) -> float:
-        """z = sigma q N / rho."""
+        """Returns the noise multiplier z = sigma q N / rho for noise of standard deviation sigma on the average."""
         return check_number(sigma, "sigma", above=0) * self.expected_cohort / self.projection
 
     def sigma(self, noise_multiplier: float) -> float:
-        """sigma = z rho / (q N), of the noise on the average."""
+        """Returns the standard deviation of the noise on the average, z rho / (q N), for the noise multiplier z."""
         return noise_multiplier * self.projection / self.expected_cohort
 
     def epsilon(self, *, sigma: float, delta: float, accountant: Accountant = "tighter") -> float:
@@ -112,7 +112,7 @@ class Rounds:
         return guarantee_of(self.epsilons(sigma=sigma, delta=delta), delta=delta)
 
     def sigma_for(self, *, epsilon: float, delta: float, accountant: Accountant = "tighter") -> float:
-        """Returns a sigma for a target (epsilon, delta). The resulting epsilon is at most .2 % below the target.
+        """Returns a sigma for a target (epsilon, delta). The resulting epsilon is at most 0.2% below the target.
 
         Raises:
             ConfigurationError: A number is out of range, or the target requires a noise multiplier above 1,000.
@@ -130,14 +130,16 @@ def guarantee_of(epsilons: Mapping[str, float], *, delta: float) -> Guarantee:
 
 @lru_cache(maxsize=64)
 def _multiplier_for(rate: float, rounds: int, epsilon: float, delta: float, accountant: Accountant) -> float:
-    """Returns the smallest z for a target, after a search of some seconds. It is the same for every population and
-    rho."""
+    """Returns the smallest noise multiplier for a target. The search takes seconds, so the result is cached.
+
+    It depends neither on the population nor on rho.
+    """
     return least_noise(lambda z: min(_accountants(rate, rounds, z, delta, accountant).values()), epsilon)
 
 
 @lru_cache(maxsize=256)
 def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accountant) -> Mapping[str, float]:
-    """Returns upper bounds by name. They take up to a second, and runs that differ in their seed alone share them."""
+    """Returns the epsilon of each accountant by name. Cached, since it takes up to a second for each seed otherwise."""
     if wanted not in ("tighter", "rdp", "pld"):
         raise ConfigurationError(f"{wanted!r} given; tighter, rdp and pld are possible", field="accountant")
     if rate == 1.0:  # without sampling, T Gaussian mechanisms equal one
@@ -201,7 +203,7 @@ def side_by_side(rounds: Rounds, *, epsilon: float, delta: float, sigma: float |
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerLedger:
-    """Releases of one peer, as far as the learner is concerned, which sees whose they are.
+    """Tracks the local epsilon that one peer has spent against the learner, which knows who sent each report.
 
     Args:
         epsilon: eps1 + eps2, epsilon of one report.
@@ -224,7 +226,7 @@ class PeerLedger:
 
     @property
     def local_epsilon(self) -> float:
-        """t (eps1 + eps2) by basic composition, which is exact here."""
+        """Total epsilon of all reports so far, by basic composition, which is exact here."""
         return self.participations * self.epsilon
 
     @property
@@ -284,7 +286,7 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
     length = mechanism.direction.output_norm
     if not math.isfinite(length):
         raise ConfigurationError(
-            "given, but the share of clipped reports is unknown for unbounded norms", field="projection"
+            "the share of clipped reports cannot be computed for a mechanism with unbounded norms", field="projection"
         )
     magnitude = mechanism.magnitude
     outputs = magnitude.outputs()
@@ -304,7 +306,7 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
 
 
 def safe_projection(mechanism: Separated) -> float:
-    """Returns the smallest rho that clips no report: the largest possible output, rounded up and to its grid."""
+    """Returns the smallest rho that clips no report: the largest output norm, with a margin for rounding."""
     return mechanism.output_norm * (1.0 + 1e-9 + stretch(mechanism.dimension))
 
 

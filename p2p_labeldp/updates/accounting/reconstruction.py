@@ -166,7 +166,7 @@ def largest_epsilon(*, log_prior: float, success: float, participations: int = 1
         total -= 2.0 * _slack(log_prior, max(total, 0.0)) / (1.0 - success)
     if not total > 0.0:
         raise ConfigurationError(
-            f"{success} given; more than {math.exp(log_prior):.6g}, the probability before any release, is possible",
+            f"{success} given; it must exceed {math.exp(log_prior):.6g}, the probability before any release",
             field="success",
         )
     return total / participations * (1.0 - 4e-16)

@@ -107,9 +107,9 @@ def compute_of(
 ) -> Compute:
     """Returns the function that computes one peer's update from a model and its own rows, shapes (m, d) and (m,).
 
-    Finite rows can overflow under the learner's shift and scale. The peer must not stay away then, because a learner
-    could use it to find peers with large features. The update is then not finite, which the peer's state machine
-    handles.
+    Finite rows can overflow under the learner's shift and scale. The peer must not skip the round then, because a
+    learner could use it to find peers with large features. The update is then not finite, which the peer's state
+    machine handles.
 
     Raises:
         ConfigurationError: The features are not finite. The peer finds such data before any round.

@@ -161,7 +161,7 @@ async def run(
     """Starts listening, waits for its order, and serves the run.
 
     Args:
-        order: Called with the address; returns the order. Until then, peers are told to try again.
+        order: Called with the address; returns the order. Until then, peers are asked to try again.
         keys: Keys of the learner.
         place: Host and port to listen on.
         sink: Called with events.

@@ -1,4 +1,4 @@
-"""Rounds of updates under masks, as arrays or on the virtual network. A seed gives the same model on both."""
+"""Runs rounds of masked updates, as arrays or on the virtual network. A seed gives the same model on both."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from p2p_labeldp.updates.protocol.masked_rounds import MaskedAggregator, MaskedC
 
 
 class MaskedRun:
-    """A seeded run.
+    """A seeded run in which peers add up their noisy updates under masks.
 
     Args:
         study: The peers and the parameters of the run.
@@ -39,7 +39,7 @@ class MaskedRun:
         self._manifest = study.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
 
     def population(self, on_fact: Callable[[Event], None]) -> Trained:
-        """Computes the sums in one place, as masks do not change them."""
+        """Runs all rounds without messages. It computes the sums directly, because masks do not change them."""
         began, parameters, peers = time.monotonic(), self._model.initial(PUBLIC_SEED), len(self._study)
         for number in range(self._manifest.rounds):
             total = self._average.noise(ShareWords(self._seed, number), members=peers)
@@ -94,7 +94,7 @@ class MaskedRun:
         return learner, peers
 
     def _values(self, ordinal: int, number: int, parameters: Vector) -> Integers:
-        """One peer's vector. It computes its update also if it is not sampled, so that it needs the same time."""
+        """Returns one peer's noisy vector. An unsampled peer also computes its update, so that it takes as long."""
         takes_part = self._manifest.takes_part(Replay(self._seed, ordinal).sampling_word(round_id=b"", number=number))
         noise = self._average.noise(ShareWords(self._seed, number, first=ordinal), members=1)
         return noise + takes_part * self._update(ordinal, parameters)
@@ -103,7 +103,7 @@ class MaskedRun:
         compute = compute_of(self._manifest, self._model, *self._study.rows_of(ordinal))
         try:
             return self._average.to_integers(compute(parameters))
-        except ConfigurationError:  # the update is not finite; staying away would reveal that
+        except ConfigurationError:  # the update is not finite; skipping the round would reveal that
             return np.zeros(len(parameters), dtype=np.int64)
 
     def _cohort(self, number: int) -> list[int]:
@@ -111,7 +111,7 @@ class MaskedRun:
         return list(map(int, np.flatnonzero(sampled(words, self._manifest))))
 
     def _trained(self, parameters: Vector, *, complete: bool) -> TrainedModel:
-        """The sizes of the cohorts come from the seed: the learner does not know them."""
+        """Returns the result of the run. Cohort sizes come from the seed, because the learner does not know them."""
         cohorts = tuple(len(self._cohort(number)) for number in range(self._manifest.rounds))
         return TrainedModel(
             parameters=tuple(parameters.tolist()), cohorts=cohorts, participations={}, complete=complete

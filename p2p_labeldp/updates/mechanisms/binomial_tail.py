@@ -40,7 +40,7 @@ def tail_weights(d: int, k: int) -> npt.NDArray[np.float64]:
 
 
 def _stirling_error(n: int) -> float:
-    """log n! - [(n + 1/2) log n - n + log(2 pi)/2]."""
+    """Returns the error of Stirling's formula, log n! - [(n + 1/2) log n - n + log(2 pi)/2]."""
     if n <= 15:
         return math.lgamma(n + 1.0) - ((n + 0.5) * math.log(n) - n + 0.5 * math.log(2.0 * math.pi))
     s = 1.0 / (n * n)

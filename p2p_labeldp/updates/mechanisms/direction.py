@@ -60,22 +60,22 @@ class Direction(ABC):
     @property
     @abstractmethod
     def log_cap_mass(self) -> float:
-        """log P."""
+        """Logarithm of the cap's probability P under the reference distribution."""
 
     @property
     @abstractmethod
     def log_complement(self) -> float:
-        """log(1 - P), in full precision."""
+        """Logarithm of the reference probability outside the cap, log(1 - P), in full precision."""
 
     @property
     @abstractmethod
     def log_m(self) -> float:
-        """log m."""
+        """Logarithm of the debiasing constant m, where E[V | u] = m u."""
 
     @property
     @abstractmethod
     def variance(self) -> float:
-        """E|Z - u|^2, Euclidean."""
+        """Mean squared Euclidean error of an output, E|Z - u|^2."""
 
     @property
     @abstractmethod
@@ -96,7 +96,7 @@ class Direction(ABC):
 
     @abstractmethod
     def privatise(self, update: Update, rng: np.random.Generator) -> Vector:
-        """Draws Z for one update, shape (d,), float64. On ``rng`` see ``privunit``."""
+        """Privatises one update and returns shape (d,), float64. ``rng`` must be unpredictable; see ``privunit``."""
 
     @abstractmethod
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
@@ -114,7 +114,7 @@ class Direction(ABC):
 
     @property
     def cap_probability(self) -> float:
-        """p. ``log_odds`` is more precise if p is close to 1."""
+        """Probability p of drawing from the cap. ``log_odds`` is more precise if p is close to 1."""
         return math.exp(log_sigmoid(self.log_odds))
 
     @property
@@ -129,7 +129,7 @@ class Direction(ABC):
 
     @property
     def m(self) -> float:
-        """E[V | u] = m u."""
+        """Debiasing constant m, where E[V | u] = m u."""
         return math.exp(self.log_m)
 
     @property
@@ -139,12 +139,12 @@ class Direction(ABC):
 
     @property
     def squared_length(self) -> float:
-        """u|^2, Euclidean, of the vectors to which ``variance`` applies."""
+        """Squared Euclidean length of the inputs to which ``variance`` applies."""
         return 1.0
 
     @property
     def second_moment(self) -> float:
-        """E|Z|^2, Euclidean."""
+        """Expected squared Euclidean length of an output, E|Z|^2."""
         return self.variance + self.squared_length
 
     def summary(self) -> dict[str, float]:
@@ -161,7 +161,9 @@ class Direction(ABC):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EuclideanDirection(Direction):
-    """Z = (T u + S W) / m, W uniform among the unit vectors orthogonal to u, rounded to a public grid.
+    """Base class of mechanisms for Euclidean unit vectors u.
+
+    The output is Z = (T u + S W) / m, rounded to a public grid. W is a uniform unit vector orthogonal to u.
 
     The vector is normalised here, in double precision, so privacy does not depend on the caller's arithmetic. A vector
     of zeros has no direction and is treated as a uniformly random one. The output is then a mixture of private outputs,
@@ -170,8 +172,10 @@ class EuclideanDirection(Direction):
 
     @abstractmethod
     def parts(self, count: int, rng: np.random.Generator) -> tuple[Vector, Vector | None]:
-        """Draws T and S, each of shape (count,). S is None if the orthogonal part is a Gaussian vector in d - 1
-        dimensions."""
+        """Draws the components T along the true direction and S across it, each of shape (count,).
+
+        S is None if the orthogonal part is a Gaussian vector in d - 1 dimensions.
+        """
 
     def measure(self, update: Update) -> Measured:
         """Checks an update of shape (d,) and measures its Euclidean norm."""

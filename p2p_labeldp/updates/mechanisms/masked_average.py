@@ -28,10 +28,10 @@ Vector = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MaskedAverage:
-    """Parameters of a round's release.
+    """Encodes updates as noisy integers, and decodes their sum as an average.
 
     Args:
-        dimension: d.
+        dimension: Number of coordinates, d.
         radius: rho.
         expected_cohort: q N.
         group: All N peers.
@@ -55,7 +55,10 @@ class MaskedAverage:
         return total.astype(np.float64) * (self.radius / (GRID * self.expected_cohort))
 
     def to_integers(self, update: Vector) -> Integers:
-        """Returns a finite update as integers. Their squared norm is whole, so rounding cannot lift it over 1024^2."""
+        """Clips a finite update and scales it to integers of norm at most 1024.
+
+        The squared norm is an integer, so floating-point errors cannot lift it above 1024^2.
+        """
         return np.trunc(clip(update, self.radius, self.dimension) / self.radius * GRID).astype(np.int64)
 
     def noise(self, words: ShareWords, *, members: int) -> Integers:

@@ -9,7 +9,7 @@ A round without reports releases noise like any other. One report more or less c
 Euclidean norm of all coordinates together.
 
 Each Z' is rounded to a public grid towards zero, and the sum is exact (``noise_grid``). So the last digits of a release
-tell nothing, and the order of the reports does not matter. Without noise (sigma = 0) nothing is private: reports are
+reveal nothing, and the order of the reports does not matter. Without noise (sigma = 0) nothing is private: reports are
 then added as they are.
 
 Source: Bhowmick et al., arXiv 1812.00984, section 4 (the central guarantee by subsampled Gaussian noise).
@@ -35,10 +35,10 @@ Vector = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NoisyAverage:
-    """Parameters of a round's release.
+    """Clips and averages the reports of a round, and adds Gaussian noise.
 
     Args:
-        dimension: d.
+        dimension: Number of coordinates, d.
         projection: rho, above 0.
         expected_cohort: q N, above 0.
         sigma: Standard deviation of the noise on each coordinate of the average, at least 0; 0 is not private.

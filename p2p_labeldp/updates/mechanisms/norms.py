@@ -30,7 +30,7 @@ _SAFE_LOW, _SAFE_HIGH = 1e-280, 1e280
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Measured:
-    """Checked update.
+    """An update whose shape and entries were checked, with its norm.
 
     Args:
         values: The update divided by 2^exponent, shape (d,), float32 or float64, contiguous.

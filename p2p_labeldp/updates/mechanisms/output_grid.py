@@ -1,11 +1,11 @@
 """Rounds privatised directions to a public grid, because their last digits in floating point reveal more than the
 theory allows.
 
-If two doubles almost cancel, their sum ends in zeros, and a product does not. So the last digits of a coordinate T u_i
-+ S w_i show whether u_i is zero and how large it is, at any epsilon. (For Laplace noise: Mironov, "On significance of
-the least significant bits for differential privacy", CCS 2012.) On the grid, every direction has the same possible
-outputs. A step is about 2^-30 of the output's length, 2^22 times the spacing of doubles. The probabilities of a
-coordinate's values can still differ from those over the reals by about 2^-22.
+If two doubles almost cancel, their sum ends in zeros, and a product does not. So the last digits of a coordinate T
+u_i + S w_i show whether u_i is zero and how large it is, at any epsilon. (For Laplace noise: Mironov, "On significance
+of the smallest significant bits for differential privacy", CCS 2012.) On the grid, every direction has the same
+possible outputs. A step is about 2^-30 of the output's length, 2^22 times the spacing of doubles. The probabilities of
+a coordinate's values can still differ from those over the reals by about 2^-22.
 
 Gaussian noise on sums is exact instead: see ``noise_grid``.
 """
@@ -42,6 +42,5 @@ def on_grid(out: Vector, length: float) -> Vector:
 
 
 def stretch(dimension: int) -> float:
-    """Returns an upper bound on how much rounding lengthens a vector of ``dimension`` entries, relative to
-    ``length``."""
+    """Returns a bound on the length that ``on_grid`` can add to a vector, as a share of its ``length`` argument."""
     return math.sqrt(dimension) * 2.0**-GRID_BITS

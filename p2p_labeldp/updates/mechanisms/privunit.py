@@ -69,7 +69,7 @@ class PrivUnit2(EuclideanDirection):
         """Returns the ``epsilon``-locally private mechanism with the smallest error (epsilon 1e-6 to 1e5).
 
         Args:
-            dimension: d.
+            dimension: Number of coordinates, d.
             epsilon: Total epsilon.
             calibration: "exact" uses the exact epsilon; "theorem1" the paper's sufficient conditions, which are never
                 better.
@@ -107,7 +107,7 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def log_complement(self) -> float:
-        """log(1 - P)."""
+        """Logarithm of the share of the sphere outside the cap, log(1 - P)."""
         return self._cap.log_complement
 
     @property
@@ -117,7 +117,7 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def variance(self) -> float:
-        """E|Z - u|^2 = 1/m^2 - 1."""
+        """Mean squared error of an output, E|Z - u|^2 = 1/m^2 - 1."""
         c = self._cap
         if c.log_gap >= math.log(0.5):
             return math.expm1(-2.0 * self.log_m)
@@ -144,12 +144,12 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def _off_density(self) -> float:
-        """(1-p)/(1-P)."""
+        """Density outside the cap relative to the uniform distribution, (1-p)/(1-P)."""
         return math.exp(log_sigmoid(-(log_expm1(self.epsilon_exact) + self._cap.log_mass)))
 
     @property
     def threshold(self) -> dict[str, float]:
-        """gamma."""
+        """The cap's threshold gamma by name, for the summary."""
         return {"gamma": self.gamma}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:

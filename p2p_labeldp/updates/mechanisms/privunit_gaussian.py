@@ -78,12 +78,12 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def log_complement(self) -> float:
-        """log(1 - P)."""
+        """Logarithm of the probability that a standard Gaussian is below gamma."""
         return float(log_ndtr(self.gamma))
 
     @property
     def log_m(self) -> float:
-        """log m, m = E[t]."""
+        """Logarithm of the debiasing constant m, the mean of the component t along the true direction."""
         balance = log_expm1(self.epsilon_exact) + self.log_cap_mass
         return math.log(self.gamma) + log_sigmoid(balance) - _log_ratio(self.gamma)
 
@@ -105,25 +105,25 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def variance(self) -> float:
-        """E|Z - u|^2 = (d + gamma m)/m^2 - 1."""
+        """Mean squared error of an output, E|Z - u|^2 = (d + gamma m)/m^2 - 1."""
         along, across = self.covariance
         return along + (self.dimension - 1) * across
 
     @property
     def threshold(self) -> dict[str, float]:
-        """gamma, and sigma, which differs from the norm of the outputs here."""
+        """The threshold gamma and the standard deviation sigma by name, for the summary."""
         return {"gamma": self.gamma, "sigma": self.sigma}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:
-        """<V, u> >= gamma, V = Z / sigma."""
+        """Returns whether <Z, u> / sigma >= gamma, for each output Z and each point u."""
         return np.asarray(outputs @ points.T >= self.gamma * self.sigma)
 
     def parts(self, count: int, rng: np.random.Generator) -> tuple[Vector, None]:
-        """Draws t, shape (count,). The rest of the output is a full Gaussian vector."""
+        """Draws the component along the true direction, shape (count,). The orthogonal part is a Gaussian vector."""
         return self.heights(count, rng), None
 
     def heights(self, count: int, rng: np.random.Generator) -> Vector:
-        """Draws t, shape (count,)."""
+        """Draws the component t along the true direction by rejection sampling, shape (count,)."""
         below = draw_rare_events(log_sigmoid(-self.log_odds), count, rng)
         heights = np.empty(count)
         pending = np.arange(count)
@@ -144,5 +144,5 @@ class PrivUnitG(EuclideanDirection):
 
 
 def _log_ratio(gamma: float) -> float:
-    """log(gamma P / phi(gamma))."""
+    """Returns log(gamma P / phi(gamma)), where P is the standard Gaussian tail above gamma and phi its density."""
     return math.log(gamma) + math.log(math.sqrt(0.5 * math.pi) * float(erfcx(gamma / math.sqrt(2.0))))

@@ -76,7 +76,7 @@ class PrivUnitInfinity(Direction):
 
     @property
     def log_complement(self) -> float:
-        """log(1 - P_k)."""
+        """Logarithm of the share of sign vectors with fewer than k agreements."""
         return math.log1p(-math.exp(self.log_cap_mass))
 
     @property
@@ -96,7 +96,7 @@ class PrivUnitInfinity(Direction):
 
     @property
     def threshold(self) -> dict[str, float]:
-        """k, and m."""
+        """The minimum number of agreements and the debiasing constant m by name, for the summary."""
         return {"threshold_agreements": self.threshold_agreements, "m": self.m}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:

@@ -41,7 +41,7 @@ class ProjUnit:
     """Parameters of the mechanism; create it with ``calibrated``.
 
     Args:
-        dimension: d.
+        dimension: Number of coordinates, d.
         inner: Mechanism in k dimensions, k <= d.
         projection: "rotation" or "gaussian".
 
@@ -78,7 +78,7 @@ class ProjUnit:
 
     @property
     def projected(self) -> int:
-        """k."""
+        """Number k of dimensions after the projection."""
         return self.inner.dimension
 
     @property
@@ -93,7 +93,7 @@ class ProjUnit:
 
     @property
     def c(self) -> float:
-        """E|Wu|."""
+        """Expected length of a projected unit vector, E|Wu|. Dividing by it makes the estimate unbiased."""
         k, d = self.projected, self.dimension
         log_c = -log_gamma_step(k)
         log_c += log_gamma_step(d) if self.projection == "rotation" else 0.5 * math.log(2.0 / d)

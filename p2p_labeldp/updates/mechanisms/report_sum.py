@@ -57,7 +57,7 @@ class Summed:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReportSum:
-    """Parameters of the sum.
+    """Simulates the sum of a cohort's privatised and clipped reports.
 
     Args:
         mechanism: Mechanism of the peers.

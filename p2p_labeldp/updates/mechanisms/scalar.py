@@ -47,7 +47,7 @@ MIN_RADIUS, MAX_RADIUS = 1e-100, 1e100
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GridScalar(ABC):
-    """Common part of both mechanisms.
+    """Base class of ScalarDP and ScalarRelDP: randomized response on a grid of lengths.
 
     Args:
         epsilon: Epsilon of local privacy, 1e-6 to 1e5.
@@ -108,18 +108,18 @@ class GridScalar(ABC):
 
     @property
     def keep_probability(self) -> float:
-        """e^eps / (e^eps + k)."""
+        """Probability that the rounded length is not replaced, e^eps / (e^eps + k)."""
         return -math.expm1(self.log_replace)
 
     @property
     def weight(self) -> float:
-        """lambda = (1-t)/(1+kt): E[e_J'] = lambda r + (1-lambda) mean(e)."""
+        """Weight lambda of the true index in the mixture with a uniform index: (1-t)/(1+kt), t = e^-eps."""
         t = math.exp(-self.epsilon_exact)
         return -math.expm1(-self.epsilon_exact) / (1.0 + self.levels * t)
 
     @property
     def redraw(self) -> float:
-        """1 - lambda = (k+1)t/(1+kt), in full precision."""
+        """Weight of the uniform index in the mixture, 1 - lambda = (k+1)t/(1+kt), in full precision."""
         t = math.exp(-self.epsilon_exact)
         return (self.levels + 1) * t / (1.0 + self.levels * t)
 
@@ -204,7 +204,7 @@ class GridScalar(ABC):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScalarDP(GridScalar):
-    """Equally spaced end points e_j = j r_max / k."""
+    """Privatises a length on the equally spaced end points e_j = j r_max / k."""
 
     @classmethod
     def calibrated(cls, *, epsilon: float, max_radius: float, levels: int | None = None) -> ScalarDP:
@@ -222,30 +222,26 @@ class ScalarDP(GridScalar):
 
     @property
     def scale(self) -> float:
-        """A of Z = A (J' - b): (1+kt)/(1-t) r_max/k."""
+        """Factor A in the output Z = A (J' - b). It equals (1+kt)/(1-t) r_max/k."""
         return self.max_radius / self.levels / self.weight
 
     @property
     def offset(self) -> float:
-        """b of Z = A (J' - b): k(k+1)t / (2(1+kt))."""
+        """Offset b in the output Z = A (J' - b). It equals k(k+1)t / (2(1+kt))."""
         return 0.5 * self.levels * self.redraw
 
     @property
     def grid_mean(self) -> float:
-        """r_max / 2."""
         return 0.5 * self.max_radius
 
     @property
     def grid_variance(self) -> float:
-        """r_max^2 (k+2) / (12 k)."""
         return self.max_radius**2 * (self.levels + 2) / (12.0 * self.levels)
 
     def end_points(self, indices: Indices) -> Vector:
-        """j r_max / k."""
         return indices * self.max_radius / self.levels
 
     def lower_index(self, radii: Vector) -> Indices:
-        """floor(k r / r_max), at most k - 1."""
         return np.minimum(np.floor(radii / self.max_radius * self.levels), self.levels - 1).astype(np.int64)
 
     def _worst_intervals(self) -> Indices:
@@ -254,7 +250,7 @@ class ScalarDP(GridScalar):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScalarRelDP(GridScalar):
-    """Geometric end points 0 and e_j = alpha nu^j, j = 1..k. The last one can exceed r_max.
+    """Privatises a length on the geometric end points 0 and e_j = alpha nu^j, j = 1..k. The last can exceed r_max.
 
     Args:
         nu: Ratio of neighbouring end points, above 1.
@@ -302,26 +298,23 @@ class ScalarRelDP(GridScalar):
 
     @property
     def scale(self) -> float:
-        """1/lambda of Z = (e_J' - offset) / lambda."""
+        """Factor 1/lambda in the output Z = (e_J' - offset) / lambda."""
         return 1.0 / self.weight
 
     @property
     def offset(self) -> float:
-        """(1 - lambda) mean(e)."""
+        """Bias that the uniform index adds to an end point, (1 - lambda) mean(e)."""
         return self.redraw * self.grid_mean
 
     @property
     def grid_mean(self) -> float:
-        """Mean of the end points."""
         return float(self._points.mean())
 
     @property
     def grid_variance(self) -> float:
-        """Variance of an end point drawn uniformly."""
         return float((self._points / self.max_radius).var()) * self.max_radius**2
 
     def end_points(self, indices: Indices) -> Vector:
-        """0 and alpha nu^j."""
         return self._points[indices]
 
     def lower_index(self, radii: Vector) -> Indices:
@@ -344,6 +337,6 @@ def check_radii(radii: npt.ArrayLike) -> Vector:
     values = values.astype(np.float64)
     if not bool(np.all(np.isfinite(values) & (values >= 0.0))):
         raise ConfigurationError(
-            "a negative, NaN or infinite magnitude given; finite ones from 0 are possible", field="radius"
+            "a length is negative, NaN or infinite; finite numbers of at least 0 are possible", field="radius"
         )
     return values

@@ -30,7 +30,7 @@ Vector = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Separated:
-    """Mechanism for updates.
+    """Privatises an update with one mechanism for its direction and one for its length.
 
     Args:
         direction: PrivUnit2, PrivUnitG or PrivUnitInfinity.
@@ -55,7 +55,7 @@ class Separated:
         """Returns the mechanism with a total epsilon of ``epsilon_direction`` + ``epsilon_magnitude``.
 
         Args:
-            dimension: d.
+            dimension: Number of coordinates, d.
             epsilon_direction: Epsilon of the direction, 1e-6 to 1e5.
             epsilon_magnitude: Epsilon of the length, 1e-6 to 1e5.
             max_radius: Norm to which larger updates are clipped.
@@ -87,12 +87,12 @@ class Separated:
 
     @property
     def dimension(self) -> int:
-        """d."""
+        """Number of coordinates of an update."""
         return self.direction.dimension
 
     @property
     def epsilon(self) -> float:
-        """eps1 + eps2."""
+        """Stated epsilon of one report: the sum for direction and length."""
         return self.direction.epsilon + self.magnitude.epsilon
 
     @property

@@ -20,8 +20,10 @@ Vector = npt.NDArray[np.float64]
 Side = npt.NDArray[np.bool_]
 
 TAIL = 0.613
-"""Threshold in standard deviations. From here on, at least half of the proposals from the tail are accepted; below,
-those from folded Gaussians."""
+"""Threshold, in standard deviations, above which proposals come from the tail instead of a folded Gaussian.
+
+On either side, at least half of the proposals are then accepted.
+"""
 
 _ROWS_AT_ONCE = 1 << 20
 """Entries of a block of rows, 8 MB."""
@@ -100,10 +102,10 @@ def place(measured: Measured, along: float, across: float | None, scale: float, 
     inner /= norm
     stretch = scale
     if across is not None:
-        while squares - inner * inner < 0.01 * squares:  # x is almost parallel to u, which happens in few dimensions;
-            out -= np.multiply(
-                values, inner / norm, dtype=np.float64
-            )  # the difference of squares then has few digits, so subtract the vectors
+        # In few dimensions x can be almost parallel to u. The difference of squares is then imprecise, so subtract the
+        # vectors instead.
+        while squares - inner * inner < 0.01 * squares:
+            out -= np.multiply(values, inner / norm, dtype=np.float64)
             inner = float(np.dot(out, values.astype(np.float64))) / norm
             squares = float(np.dot(out, out))
         stretch *= across / math.sqrt(squares - inner * inner)

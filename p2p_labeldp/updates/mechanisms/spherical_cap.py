@@ -64,7 +64,7 @@ class Cap:
 
 
 def log_beta_half(a: float) -> float:
-    """log B(a, 1/2) for a > 0."""
+    """Returns the logarithm of the beta function B(a, 1/2), for a > 0."""
     ratio = 1.0
     while a < 30.0:  # B(a, 1/2) = B(a + 1, 1/2) (a + 1/2) / a
         ratio *= (a + 0.5) / a

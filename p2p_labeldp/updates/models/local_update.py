@@ -22,7 +22,7 @@ from p2p_labeldp.updates.models.regression import Features, Labels, Model, Vecto
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LocalUpdate:
-    """Parameters of the computation.
+    """Computes a peer's clipped update by local steps of gradient descent.
 
     Args:
         model: Model whose gradient is used.

@@ -34,8 +34,7 @@ class Model(Protocol):
         ...
 
     def initial(self, seed: int) -> Vector:
-        """Returns the initial parameters, shape (dimension,). They are public, so the seed can be known to
-        everybody."""
+        """Returns the initial parameters, shape (dimension,). They are public, so the seed need not be secret."""
         ...
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
@@ -142,7 +141,7 @@ def _logistic(features: int, classes: int) -> Model:
 
 
 MODELS: dict[str, Callable[[int, int], Model]] = {"logistic_regression": _logistic}
-"""From a name in a manifest to a function of the numbers of features and classes."""
+"""Factory for each model name that a manifest can contain. It takes the numbers of features and classes."""
 
 
 def build(name: str, *, features: int, classes: int) -> Model:

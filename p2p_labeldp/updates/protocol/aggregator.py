@@ -217,7 +217,7 @@ class Aggregator(StateMachine):
         return RoundReply(b"" if answered else self.opening, answered)  # short if it has the model
 
     def _admitted(self, sender: bytes) -> bool:
-        """Accepts the first peers, up to the size of the population. The divisor of the average is for no more."""
+        """Returns whether the sender is admitted. Only the first N peers are, since the average is scaled for N."""
         if sender not in self._known and len(self._known) < self.opened.manifest.population:
             self._known.add(sender)
         return sender in self._known
@@ -267,7 +267,7 @@ class Aggregator(StateMachine):
         return True
 
     def _count_late(self, message: Contribute, sender: bytes, now: float) -> None:
-        """Counts an update that is in no average, because it has left its peer."""
+        """Counts an update that is too late for the average. The learner can read it, so it still costs privacy."""
         if self._run_keys is None or message.round_id not in self._rounds:
             return
         with contextlib.suppress(RemoteProtocolError):

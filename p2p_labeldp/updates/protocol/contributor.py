@@ -205,11 +205,7 @@ class Contributor(StateMachine):
         self._go("trained")
         self.model = last.parameters
         answered = self.ledger.last(self.opened.run_id) >= 0
-        self.outcome = (
-            Ended(peer=self.name, at=now, outcome=Outcome.REPORTED)
-            if answered
-            else Ended(peer=self.name, at=now, outcome=Outcome.LATE)
-        )
+        self.outcome = Ended(peer=self.name, at=now, outcome=Outcome.REPORTED if answered else Outcome.LATE)
         self.observe(self.outcome)
 
     def _reject(self, about: str, now: float) -> None:

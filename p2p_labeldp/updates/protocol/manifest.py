@@ -222,7 +222,7 @@ def open_round(envelope: bytes, *, of: OpenedFederation, keys: KeyRing) -> Opene
         raise MalformedMessage("the opening belongs to another run")
     parameters = _vector(opening.parameters, of.manifest.dimension)
     if not (np.abs(parameters) <= LARGEST_PARAMETER).all():  # NaN compares false
-        raise MalformedMessage(f"parameters up to {LARGEST_PARAMETER:g} are needed")
+        raise MalformedMessage(f"a model parameter is NaN or exceeds {LARGEST_PARAMETER:g} in size")
     return OpenedRound(round_id=hashlib.sha256(envelope).digest(), number=opening.number, parameters=parameters)
 
 
@@ -257,12 +257,12 @@ def _info(round_id: bytes, peer_id: bytes) -> bytes:
 
 def _vector(data: bytes, dimension: int) -> Vector:
     if len(data) != 8 * dimension:
-        raise MalformedMessage(f"{dimension} doubles are needed")
+        raise MalformedMessage(f"a vector has {len(data)} bytes; {dimension} doubles are needed")
     return np.frombuffer(data, dtype="<f8").astype(np.float64)
 
 
 def _signed(kind: str, envelope: bytes, keys: KeyRing, learner: bytes) -> bytes:
     signed = keys.verify(kind, envelope, max_bytes=MAX_ENVELOPE_BYTES)
     if signed.peer_id != learner:
-        raise AuthenticationFailed(f"a {kind} that the learner did not sign")
+        raise AuthenticationFailed(f"the {kind} is not signed by the learner")
     return signed.payload

@@ -33,13 +33,13 @@ _decoder = msgspec.msgpack.Decoder(RoundOpening)
 
 
 class MaskedContributor(StateMachine):
-    """A peer in all rounds. It takes part in each round once.
+    """State machine of a peer in a run of masked updates. It contributes to each round at most once.
 
     Args:
         run: Parameters of all sums, with the id of the run in place of a round's.
         rounds: Number of rounds that the guarantee is for.
         keys: The peer's keys.
-        secret: From which its masks derive.
+        secret: Secret from which the peer's masks derive.
         others: Public channel key of each member.
         values: Returns its noisy integers for the number of a round and its model.
     """
@@ -117,7 +117,7 @@ class _RoundAdder(Adder):
 
 
 class MaskedAggregator(StateMachine):
-    """The learner in all rounds. A round without a sum leaves the model as it is.
+    """State machine of the learner in a run of masked updates. A failed sum leaves the model unchanged.
 
     Args:
         run: As for ``MaskedContributor``.

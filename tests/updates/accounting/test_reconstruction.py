@@ -131,9 +131,9 @@ def test_the_largest_level_is_just_within_its_target(log_prior, success, partici
 @pytest.mark.parametrize("success", [0.5, 0.4999, 1e-9])
 def test_a_success_below_the_prior_is_refused(success):
     assert largest_epsilon(log_prior=math.log(0.5), success=0.51) > 0
-    with pytest.raises(ConfigurationError, match=r"success: .*; more than 0.5, the probability before any release"):
+    with pytest.raises(ConfigurationError, match=r"success: .*; it must exceed 0.5, the probability"):
         largest_epsilon(log_prior=math.log(0.5), success=success)
-    with pytest.raises(ConfigurationError, match="more than 1, the probability"):
+    with pytest.raises(ConfigurationError, match="it must exceed 1, the probability"):
         largest_epsilon(log_prior=0.0, success=0.9)
 
 
