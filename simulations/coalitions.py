@@ -89,11 +89,11 @@ class Cell:
         expected = EXPECTED.get((self.cluster_size, self.flip_probability, self.colluders), self.epsilon_with_logs)
         ordered = self.epsilon_lower <= self.epsilon_with_logs <= self.local_epsilon
         # relative error of each bound, since both are computed separately
-        logs_tell = self.epsilon_without_logs <= self.epsilon_with_logs * (1 + 1e-5)
+        logs_add_loss = self.epsilon_without_logs <= self.epsilon_with_logs * (1 + 1e-5)
         trials = 2 * self.rounds_each
         spread = (self.hit_probability * (1 - self.hit_probability) / trials) ** 0.5
         drawn = abs(self.hit_share_measured - self.hit_probability) <= 6 * spread
-        return ordered and logs_tell and drawn and abs(self.epsilon_with_logs - expected) <= 1e-3
+        return ordered and logs_add_loss and drawn and abs(self.epsilon_with_logs - expected) <= 1e-3
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -119,41 +119,41 @@ def play(size: int, flip: float, rounds: int, *, victim: int, number: int) -> Se
         labels = np.zeros((rows, size), dtype=np.uint8)
         labels[:, 0] = victim
         clusters = np.repeat(np.arange(rows), size)
-        played = population.play(
+        result = population.play(
             labels.ravel(), clusters, [flip] * rows, seed=SEED, round_number=(number << 16) + block
         )
-        asked = played.mates.reshape(rows, size)[:, 1 : max(MATES) + 1] % size == 0
+        asked = result.mates.reshape(rows, size)[:, 1 : max(MATES) + 1] % size == 0
         askers.append(np.where(asked.any(axis=1), asked.argmax(axis=1) + 1, size))
-        bits.append(played.flipped.reshape(rows, size)[:, 0])
+        bits.append(result.flipped.reshape(rows, size)[:, 0])
     return Seen(first_asker=np.concatenate(askers), flipped=np.concatenate(bits))
 
 
 def cells(size: int, flip: float, rounds: int, number: int) -> list[Cell]:
     """Returns a row for each coalition. All use the same rounds."""
     seen = [play(size, flip, rounds, victim=bit, number=2 * number + bit) for bit in (0, 1)]
-    return [cell(size, flip, mates, seen) for mates in MATES]
+    return [cell(size, flip, colluders, seen) for colluders in MATES]
 
 
-def cell(size: int, flip: float, mates: int, seen: Sequence[Seen]) -> Cell:
+def cell(size: int, flip: float, colluders: int, seen: Sequence[Seen]) -> Cell:
     """Returns the table row for one cluster size, flip probability and number of colluders."""
     delta, rounds = 1 / size**2, seen[0].flipped.size
-    told = [int(((part.first_asker <= mates) & (part.flipped == 0)).sum()) for part in seen]
-    asked = [int((part.first_asker <= mates).sum()) for part in seen]
-    tally = Tally(direction="add", hits=told[0], trials=rounds, hits_neighbour=told[1], trials_neighbour=rounds)
-    with_logs = Coalition(cluster_size=size, colluders=mates, flip_probability=flip)
-    without = Coalition(cluster_size=size, colluders=mates, flip_probability=flip, query_logs=False)
-    hit = with_logs.hit if mates else 0.0
+    hits = [int(((part.first_asker <= colluders) & (part.flipped == 0)).sum()) for part in seen]
+    asked = [int((part.first_asker <= colluders).sum()) for part in seen]
+    tally = Tally(direction="add", hits=hits[0], trials=rounds, hits_neighbour=hits[1], trials_neighbour=rounds)
+    with_logs = Coalition(cluster_size=size, colluders=colluders, flip_probability=flip)
+    without = Coalition(cluster_size=size, colluders=colluders, flip_probability=flip, query_logs=False)
+    hit = with_logs.hit if colluders else 0.0
     meaningful = hit * (1 - flip) + delta
     return Cell(
         cluster_size=size,
         flip_probability=flip,
-        colluders=mates,
+        colluders=colluders,
         delta=delta,
         hit_probability=hit,
         hit_share_measured=sum(asked) / (2 * rounds),
         epsilon_without_logs=coalition.epsilon(without, delta),
         epsilon_with_logs=coalition.epsilon(with_logs, delta),
-        method="exact" if mates == 0 or coalition.is_exact(with_logs) else "bound",
+        method="exact" if colluders == 0 or coalition.is_exact(with_logs) else "bound",
         meaningful_delta=meaningful,
         epsilon_at_meaningful_delta=coalition.epsilon(with_logs, meaningful),
         # A coalition that ignores the requests cannot do better. So if the sum is too long, use the smaller of the two
@@ -163,8 +163,8 @@ def cell(size: int, flip: float, mates: int, seen: Sequence[Seen]) -> Cell:
         ),
         epsilon_lower=lower_bound(tally, delta=delta, confidence=CONFIDENCE).epsilon_lower,
         rounds_each=rounds,
-        hits=told[0],
-        hits_neighbour=told[1],
+        hits=hits[0],
+        hits_neighbour=hits[1],
         confidence=CONFIDENCE,
         local_epsilon=local_epsilon(flip),
     )

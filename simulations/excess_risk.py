@@ -55,7 +55,7 @@ import numpy.typing as npt
 import p2p_labeldp
 from frame import Study
 from p2p_labeldp import randomness
-from p2p_labeldp.accounting import cluster as resampling
+from p2p_labeldp.accounting import cluster
 from p2p_labeldp.accounting.planning import least_flip
 from p2p_labeldp.engines import population
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
@@ -186,7 +186,7 @@ def settings(quick: bool) -> Iterator[Setting]:
 @lru_cache
 def flip_for(size: int, epsilon: float) -> float:
     """Returns the smallest flip probability of Algorithm 2 for (epsilon, 1/s^2) against the learner."""
-    return least_flip(lambda f: resampling.epsilon(cluster_size=size, flip_probability=f, delta=1 / size**2) <= epsilon)
+    return least_flip(lambda f: cluster.epsilon(cluster_size=size, flip_probability=f, delta=1 / size**2) <= epsilon)
 
 
 def central(name: str, setting: Setting) -> LabelMechanism:
@@ -198,7 +198,7 @@ def central(name: str, setting: Setting) -> LabelMechanism:
     return ClusterRR.calibrated(num_classes=2, epsilon=setting.epsilon, floor=setting.floor)
 
 
-def told(name: str, setting: Setting, labels: Integers, clusters: Integers, seed: int) -> Reals:
+def released_targets(name: str, setting: Setting, labels: Integers, clusters: Integers, seed: int) -> Reals:
     """Returns the soft targets of class 1 that the learner gets, shape (n,)."""
     count = int(clusters.max()) + 1
     if name == PEERS:
@@ -221,7 +221,7 @@ def measure(setting: Setting, *, runs: int, first_seed: int) -> Iterator[Row]:
         count = CELLS * len(setting.world.margins)
         members = np.maximum(np.bincount(cells, minlength=count), 1)
         for name in MECHANISMS:
-            sums = np.bincount(cells, weights=told(name, setting, labels, clusters, seed), minlength=count)
+            sums = np.bincount(cells, weights=released_targets(name, setting, labels, clusters, seed), minlength=count)
             found[name].append(setting.world.excess(sums / members))
     rows, size, epsilon = len(labels), setting.cluster_size, setting.epsilon
     for name, risks in found.items():
@@ -281,10 +281,10 @@ def failures(table: Sequence[Row], *, least_tolerance: float = 0.0) -> Iterator[
     for what, found, expected, tolerance in exponents(table):
         if not abs(found.exponent - expected) <= max(tolerance, least_tolerance):
             yield f"{what}: exponent {found.exponent:.3f}, expected {expected:g}"
-    for true, cluster, uniform in zip(*(of(table, "n", name) for name in (TRUE, CLUSTER, UNIFORM)), strict=True):
-        noise = 3 * (true.hinge_error + cluster.hinge_error)
-        if cluster.hinge > 1.5 * true.hinge + noise:
-            yield f"n {true.rows}: ClusterRR has {cluster.hinge / true.hinge:.2f} times the true labels' excess"
+    for true, by_cluster, uniform in zip(*(of(table, "n", name) for name in (TRUE, CLUSTER, UNIFORM)), strict=True):
+        noise = 3 * (true.hinge_error + by_cluster.hinge_error)
+        if by_cluster.hinge > 1.5 * true.hinge + noise:
+            yield f"n {true.rows}: ClusterRR has {by_cluster.hinge / true.hinge:.2f} times the true labels' excess"
         if uniform.hinge < 2 * true.hinge - noise - 3 * uniform.hinge_error:
             yield f"n {true.rows}: UniformRR has {uniform.hinge / true.hinge:.2f} times the true labels' excess"
     for name in WITH_CLUSTERS:

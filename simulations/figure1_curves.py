@@ -155,7 +155,7 @@ def candidates(curve: str, budget: int) -> list[tuple[tuple[str, float], ...]]:
 def play(cell: Cell) -> Value:
     """Runs the mechanism, trains the model and measures it."""
     rows = data.rows(cell.dataset, cell.part, cell.directory)
-    return _PLAYS[cell.curve](cell, rows, dict(cell.chosen))
+    return _RUNNERS[cell.curve](cell, rows, dict(cell.chosen))
 
 
 def _fitted(rows: Rows, targets: Any, l2: float) -> Value:
@@ -174,7 +174,7 @@ def _ids(cell: Cell) -> data.Ids:
     return data.clusters(cell.dataset, cell.part, cell.clusters, trial, cell.directory)
 
 
-def _told(mechanism: LabelMechanism, cell: Cell, rows: Rows, chosen: Chosen) -> Value:
+def _fit_released(mechanism: LabelMechanism, cell: Cell, rows: Rows, chosen: Chosen) -> Value:
     """Trains a model on the labels that a mechanism releases."""
     ids = _ids(cell) if cell.curve in NEED_CLUSTERS else np.zeros(len(rows.labels), dtype=np.int64)
     rng = randomness.curator(data.seed_of(cell.key))
@@ -196,37 +196,37 @@ def _cluster_rr(cell: Cell, rows: Rows, chosen: Chosen) -> Value:
         floor=chosen["floor"],
         noise_share=chosen["noise_share"],
     )
-    return _told(mechanism, cell, rows, chosen)
+    return _fit_released(mechanism, cell, rows, chosen)
 
 
 def _uniform_rr(cell: Cell, rows: Rows, chosen: Chosen) -> Value:
-    return _told(UniformRR.calibrated(num_classes=rows.num_classes, epsilon=cell.epsilon), cell, rows, chosen)
+    return _fit_released(UniformRR.calibrated(num_classes=rows.num_classes, epsilon=cell.epsilon), cell, rows, chosen)
 
 
 def _one_stage(cell: Cell, rows: Rows, chosen: Chosen) -> Value:
     mechanism = OneStageRR.calibrated(
         num_classes=rows.num_classes, epsilon=cell.epsilon, noise_share=chosen["noise_share"]
     )
-    return _told(mechanism, cell, rows, chosen)
+    return _fit_released(mechanism, cell, rows, chosen)
 
 
 def _two_stage(cell: Cell, rows: Rows, chosen: Chosen) -> Value:
     mechanism = TwoStageRR(num_classes=rows.num_classes, epsilon=cell.epsilon, first_share=chosen["first_share"])
-    return _told(mechanism, cell, rows, chosen)
+    return _fit_released(mechanism, cell, rows, chosen)
 
 
 def _resampling(cell: Cell, rows: Rows, chosen: Chosen) -> Value:
     ids = _ids(cell)
     sizes = np.bincount(ids, minlength=cell.clusters).tolist()
     flips = _accounts(cell.directory)["flips"][_number(cell.epsilon, rows.num_classes)]
-    played = population.play(
+    result = population.play(
         rows.labels,
         ids,
         [flips[str(max(1, size))] for size in sizes],
         seed=data.seed_of(cell.key),
         num_classes=rows.num_classes,
     )
-    targets = soft_targets(played.reports.astype(np.int64), num_classes=rows.num_classes)
+    targets = soft_targets(result.reports.astype(np.int64), num_classes=rows.num_classes)
     locals_ = [local_epsilon(flips[str(size)], rows.num_classes) for size in sizes if size]
     return _fitted(rows, targets, chosen["l2"]) | {"delta": "1/s^2", "local_epsilon": max(locals_)}
 
@@ -269,7 +269,7 @@ def _iteration(cell: Cell, rows: Rows, chosen: Chosen) -> Value:
     }
 
 
-_PLAYS: dict[str, Callable[[Cell, Rows, Chosen], Value]] = {
+_RUNNERS: dict[str, Callable[[Cell, Rows, Chosen], Value]] = {
     "none": _none,
     "cluster_rr": _cluster_rr,
     "uniform_rr": _uniform_rr,

@@ -100,7 +100,7 @@ def finish(title: str, cells: Sequence[C], work: Callable[[C], Value], *, kept: 
     if not left:
         return
     shown = 0.0
-    for done, (key, value, cpu_seconds) in enumerate(_played(left, work, jobs), start=1):
+    for done, (key, value, cpu_seconds) in enumerate(_results(left, work, jobs), start=1):
         kept.add(key, value, cpu_seconds)
         if time.monotonic() - shown > 5 or done == len(left):
             shown = time.monotonic()
@@ -108,7 +108,7 @@ def finish(title: str, cells: Sequence[C], work: Callable[[C], Value], *, kept: 
             print(f"{title}: {total}/{len(cells)}, {kept.cpu_seconds:.0f} s of CPU so far", file=sys.stderr, flush=True)
 
 
-def _played(cells: Sequence[C], work: Callable[[C], Value], jobs: int) -> Iterator[tuple[str, Value, float]]:
+def _results(cells: Sequence[C], work: Callable[[C], Value], jobs: int) -> Iterator[tuple[str, Value, float]]:
     if jobs == 1:
         yield from (_timed(work, cell) for cell in cells)
         return

@@ -47,7 +47,7 @@ from itertools import chain
 import numpy as np
 
 import p2p_labeldp
-from frame import LocalRound as Frame
+from frame import Study
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.fault_simulation.faults import Loss
@@ -122,7 +122,7 @@ class Unwatched:
     def died(self, party: bytes) -> None:
         """Does nothing: crashes are counted elsewhere."""
 
-    def happened(self, party: bytes, fact: Event) -> None:
+    def happened(self, party: bytes, event: Event) -> None:
         """Does nothing: events are counted at the end."""
 
     def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
@@ -137,18 +137,18 @@ class World:
 
     def __init__(self, cell: Cell, seed: int) -> None:
         self.cell = cell
-        self._dice = random.Random(seed)  # noqa: S311  a seeded run is replayable
+        self._rng = random.Random(seed)  # noqa: S311  a seeded run is replayable
         leaving = round(cell.churn * cell.peers)
         self._cast = cast(_study(cell, cell.peers + leaving, seed))
         self._network = FaultyNetwork(
-            rng=self._dice, faults=[Loss(probability=cell.loss)] if cell.loss else [], places={}, watcher=Unwatched()
+            rng=self._rng, faults=[Loss(probability=cell.loss)] if cell.loss else [], places={}, watcher=Unwatched()
         )
         self.alive: dict[int, Peer] = {}
         self._record_bytes: list[int] = []
         for i in range(cell.peers):
-            self._network.at(START_SECONDS * self._dice.random(), self._start, i)
-        leavers = self._dice.sample(range(cell.peers), leaving)
-        times = sorted(START_SECONDS + CHURN_ROUNDS * ROUND_SECONDS * self._dice.random() for _ in leavers)
+            self._network.at(START_SECONDS * self._rng.random(), self._start, i)
+        leavers = self._rng.sample(range(cell.peers), leaving)
+        times = sorted(START_SECONDS + CHURN_ROUNDS * ROUND_SECONDS * self._rng.random() for _ in leavers)
         for place, (leaver, at) in enumerate(zip(leavers, times, strict=True)):
             self._network.at(at, self._replace, leaver, cell.peers + place)
         self.last_start = times[-1] if times else START_SECONDS
@@ -165,7 +165,7 @@ class World:
     def _replace(self, leaver: int, newcomer: int) -> None:
         del self.alive[leaver]
         self._network.kill(self._cast.rings[leaver].peer_id)
-        known = self._dice.sample(sorted(self.alive), CONTACTS)
+        known = self._rng.sample(sorted(self.alive), CONTACTS)
         specs = [self._cast.specs[i] for i in known]
         rings = [self._cast.rings[i] for i in known]
         contacts = (Address(r.peer_id, s.host, s.port) for r, s in zip(rings, specs, strict=True))
@@ -178,8 +178,10 @@ class World:
             members.setdefault(peer.cluster, []).append(self._cast.rings[i].peer_id)
         whole = 0
         for peer in self.alive.values():
-            mates = members[peer.cluster]
-            whole += peer.records >= len(mates) and all(mate in peer.directory.mates for mate in mates)
+            cluster_members = members[peer.cluster]
+            whole += peer.records >= len(cluster_members) and all(
+                member in peer.directory.mates for member in cluster_members
+            )
         return whole / len(self.alive)
 
     def run(self, seed: int) -> Run:
@@ -192,8 +194,8 @@ class World:
             if share == 1.0:
                 rounds = now
                 break
-        said = [fact for fact in self._network.facts if isinstance(fact, Exchanged)]
-        sent = sum(fact.sent + fact.received for fact in said) / self.cell.peers
+        exchanges = [event for event in self._network.facts if isinstance(event, Exchanged)]
+        sent = sum(event.sent + event.received for event in exchanges) / self.cell.peers
         record = sum(self._record_bytes) / len(self._record_bytes)
         return Run(
             **asdict(self.cell),
@@ -208,9 +210,9 @@ class World:
         )
 
 
-def _study(cell: Cell, everybody: int, seed: int) -> LocalRound:
+def _study(cell: Cell, peers: int, seed: int) -> LocalRound:
     """Returns the round with all peers that ever start. Each cluster is a point on a line."""
-    clusters = np.arange(everybody) % cell.clusters
+    clusters = np.arange(peers) % cell.clusters
     centres = np.array([[100.0 * i, 0.0] for i in range(cell.clusters)])
     clustering = Clustering(
         mean=[0.0, 0.0], scale=[1.0, 1.0], centroids=centres, cluster_of_centroid=range(cell.clusters)
@@ -230,8 +232,8 @@ def _study(cell: Cell, everybody: int, seed: int) -> LocalRound:
             study=True,
         ),
         features=centres[clusters],
-        labels=np.zeros(everybody, dtype=int),
-        neighbours=neighbours + [[] for _ in range(everybody - cell.peers)],
+        labels=np.zeros(peers, dtype=int),
+        neighbours=neighbours + [[] for _ in range(peers - cell.peers)],
         seed=seed,
     )
 
@@ -269,7 +271,7 @@ def sweep(runs: Sequence[Run]) -> int:
     return next(run.peers for run in runs if run.fanout == 1)
 
 
-def draw(runs: Sequence[Run], frame: Frame) -> None:
+def draw(runs: Sequence[Run], study: Study) -> None:
     """Draws rounds above and bytes below, with a column for each parameter. Points are runs, lines are means."""
     base = sweep(runs)
     columns = (
@@ -278,7 +280,7 @@ def draw(runs: Sequence[Run], frame: Frame) -> None:
         ("loss", "messages lost", lambda c: (c.peers, c.clusters, c.fanout, c.churn) == (base, 1, 2, 0.0)),
         ("churn", "peers replaced", lambda c: (c.peers, c.clusters, c.fanout, c.loss) == (base, 1, 2, 0.05)),
     )
-    with frame.figure(2, len(columns), size=(12, 5.6), sharex="col", sharey="row") as (_, axes):
+    with study.figure(2, len(columns), size=(12, 5.6), sharex="col", sharey="row") as (_, axes):
         for column, (name, label, chosen) in enumerate(columns):
             picked = [run for run in runs if chosen(run.cell)]
             groups = {"one cluster": [run for run in picked if run.clusters == 1]}
@@ -315,10 +317,10 @@ def draw(runs: Sequence[Run], frame: Frame) -> None:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    frame = Frame.from_command_line(__file__, __doc__, quick="fewer and smaller cells, two seeds")
+    study = Study.from_command_line(__file__, __doc__, quick="fewer and smaller cells, two seeds")
     runs = []
-    for cell in cells(quick=frame.quick):
-        some = [World(cell, seed).run(seed) for seed in (SEEDS[:2] if frame.quick else SEEDS)]
+    for cell in cells(quick=study.quick):
+        some = [World(cell, seed).run(seed) for seed in (SEEDS[:2] if study.quick else SEEDS)]
         runs += some
         times = ", ".join(f"{run.rounds:g}" for run in some)
         print(
@@ -327,9 +329,9 @@ def main() -> int:
             f"{np.mean([run.floors for run in some]):.2f} floors",
             flush=True,
         )
-    frame.write_table(map(asdict, runs), header=[f"a round is {ROUND_SECONDS:g} s of virtual time"])
-    draw(runs, frame)
-    return frame.verdict(wrong(runs), held="every cell as claimed")
+    study.write_table(map(asdict, runs), header=[f"a round is {ROUND_SECONDS:g} s of virtual time"])
+    draw(runs, study)
+    return study.verdict(wrong(runs), held="every cell as claimed")
 
 
 if __name__ == "__main__":

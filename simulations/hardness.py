@@ -183,19 +183,21 @@ def releases(
     clusters = np.repeat(np.arange(len(labels)), task.size)
     rng = randomness.curator(seed)
     for name, mechanism in central(task):
-        coins = random.Random(rng.random())  # noqa: S311  a seeded run is replayable
-        released = mechanism.release(labels.ravel(), clusters, count=len(labels), rng=coins)
+        own_rng = random.Random(rng.random())  # noqa: S311  a seeded run is replayable
+        released = mechanism.release(labels.ravel(), clusters, count=len(labels), rng=own_rng)
         yield name, 0.0, released.labels.reshape(labels.shape), released.distributions if name == CLUSTER else None
     if task.size >= 4:
         flips = [flip_for(task.size, task.epsilon)] * len(labels)
-        played = population.play(labels.ravel(), clusters, flips, seed=seed, num_classes=K)
-        yield PEERS, 1 / task.size**2, played.reports.astype(np.int64).reshape(labels.shape), None
+        result = population.play(labels.ravel(), clusters, flips, seed=seed, num_classes=K)
+        yield PEERS, 1 / task.size**2, result.reports.astype(np.int64).reshape(labels.shape), None
 
 
-def readings(task: Task, told: Labels, probabilities: npt.NDArray[np.float64] | None) -> Iterator[tuple[str, Named]]:
+def readings(
+    task: Task, released: Labels, probabilities: npt.NDArray[np.float64] | None
+) -> Iterator[tuple[str, Named]]:
     """Yields the labels that each reading names, shape (clusters, K). Ties are broken by label, which is harmless
     because labels are random."""
-    counts = tally(told)
+    counts = tally(released)
     yield ANY, counts > 0
     if task.members > 1:
         yield HALF, 2 * counts >= task.members
@@ -224,8 +226,8 @@ def measure(task: Task, *, clusters: int, seed: int) -> Iterator[Row]:
     """Yields a row for each mechanism and reading."""
     labels = task.draw(clusters, randomness.numpy_generator(seed, randomness.Stream.DATA))
     true = tally(labels) > 0
-    for name, delta, told, probabilities in releases(task, labels, seed):
-        for reading, named in readings(task, told, probabilities):
+    for name, delta, released, probabilities in releases(task, labels, seed):
+        for reading, named in readings(task, released, probabilities):
             hits, misses = (named & true).sum(axis=1), (named & ~true).sum(axis=1)
             found = int(named.sum())
             precision = hits.sum() / found if found else math.nan

@@ -134,24 +134,24 @@ def choose(tuning: Sequence[People], epsilon: float) -> Chosen:
 
 def measure(world: World, epsilons: Sequence[float], *, trials: int, tuning: int) -> Iterator[Row]:
     """Runs all pipelines at all epsilons, on the same people."""
-    everybody = [world.trial(number) for number in range(trials)]
+    samples = [world.trial(number) for number in range(trials)]
     if world.people > FIT_ROWS:
         tuning = min(tuning, 2)  # enough, because with so many people the trials are alike
     others = [world.trial(1000 + number) for number in range(tuning)]
-    without = [learnt(people, people.y) for people in everybody]
+    without = [learnt(people, people.y) for people in samples]
     for epsilon in epsilons:
-        chosen = choose(everybody if in_hindsight(world, epsilon) else others, epsilon)
-        mates = [by_mates(people, epsilon, chosen.clusters) for people in everybody]
+        chosen = choose(samples if in_hindsight(world, epsilon) else others, epsilon)
+        mates = [by_mates(people, epsilon, chosen.clusters) for people in samples]
         found = {
             MATES: [accuracy for accuracy, _, _, _ in mates],
-            OWN: [by_own_flip(people, epsilon) for people in everybody],
-            UPDATES: [by_updates(people, epsilon, chosen.updates) for people in everybody],
-            TRUSTED: [by_trusted_learner(people, epsilon) for people in everybody],
+            OWN: [by_own_flip(people, epsilon) for people in samples],
+            UPDATES: [by_updates(people, epsilon, chosen.updates) for people in samples],
+            TRUSTED: [by_trusted_learner(people, epsilon) for people in samples],
             NONE: without,
         }
         plans = {MATES: f"{np.mean([count for _, _, _, count in mates]):.0f} clusters", UPDATES: str(chosen.updates)}
         deltas = {MATES: max(delta for _, delta, _, _ in mates), TRUSTED: 1 / world.people**2}
-        with_mates = {MATES: max(level for _, _, level, _ in mates), OWN: epsilon, UPDATES: epsilon}
+        with_colluders = {MATES: max(level for _, _, level, _ in mates), OWN: epsilon, UPDATES: epsilon}
         for method in METHODS:
             over = {
                 rival: [a - b for a, b in zip(found[method], found[rival], strict=True)] for rival in (UPDATES, OWN)
@@ -164,7 +164,7 @@ def measure(world: World, epsilons: Sequence[float], *, trials: int, tuning: int
                 method=method,
                 plan=plans.get(method, ""),
                 delta=deltas.get(method, 0.0),
-                epsilon_with_mates=with_mates.get(method, math.inf),
+                epsilon_with_mates=with_colluders.get(method, math.inf),
                 accuracy=float(np.mean(found[method])),
                 half_width=half_width(found[method], world.overlap),
                 over_updates=float(np.mean(over[UPDATES])),

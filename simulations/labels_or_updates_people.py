@@ -108,7 +108,7 @@ def bayes_accuracy() -> float:
     return float(mass @ expit(SLOPE * np.abs(a)))
 
 
-def coins(people: People, which: int) -> np.random.Generator:
+def generator(people: People, which: int) -> np.random.Generator:
     """Returns the random generator of a pipeline in a trial."""
     rng: np.random.Generator = randomness.numpy_generator(people.seed, randomness.Stream.DATA, 1_000_000 + which)
     return rng

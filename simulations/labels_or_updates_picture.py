@@ -55,12 +55,12 @@ def draw(table: Sequence[Row], study: Study) -> None:
             axis.title.set_fontsize(10)
             axis.grid(alpha=0.25)
         axis = axes.flat[len(cells)]
-        played = [contests(table, cell) for cell in cells]
-        levels = [contest.own.epsilon for contest in played[0]]
-        winners = [[CONTENDERS.index(contest.best) for contest in line] for line in played]
+        comparisons = [contests(table, cell) for cell in cells]
+        levels = [contest.own.epsilon for contest in comparisons[0]]
+        winners = [[CONTENDERS.index(contest.best) for contest in line] for line in comparisons]
         colours = ListedColormap([styles[method][0] for method in CONTENDERS])
         axis.imshow(winners, cmap=colours, vmin=-0.5, vmax=2.5, aspect="auto", alpha=0.55)
-        for y, of_cell in enumerate(played):
+        for y, of_cell in enumerate(comparisons):
             for x, contest in enumerate(of_cell):
                 points = 100 * contest.mates.over_updates
                 lead = (f"{points:+.0f}" if abs(points) >= 0.5 else "0") + ("" if contest.certain else "?")

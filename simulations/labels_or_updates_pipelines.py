@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from scipy.special import expit
 
-from labels_or_updates_people import Integers, People, Reals, coins
+from labels_or_updates_people import Integers, People, Reals, generator
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.accounting.planning import least_flip
 from p2p_labeldp.data import clustering
@@ -136,10 +136,10 @@ def by_mates(people: People, epsilon: float, count: int) -> tuple[float, float, 
     clusters = clusters_of(people, count)
     sizes = np.bincount(clusters)
     flips = [flip_for(int(size), epsilon) for size in sizes]
-    played = population.play(people.y, clusters, flips, seed=people.seed)
+    result = population.play(people.y, clusters, flips, seed=people.seed)
     level = math.log((1 - min(flips)) / min(flips))
     return (
-        learnt(people, played.reports.astype(np.int64)),
+        learnt(people, result.reports.astype(np.int64)),
         1 / float(sizes.min()) ** 2,
         level,
         len(sizes),
@@ -148,14 +148,14 @@ def by_mates(people: People, epsilon: float, count: int) -> tuple[float, float, 
 
 def by_own_flip(people: People, epsilon: float) -> float:
     """Returns the accuracy if each person sends the own flipped label."""
-    rng = coins(people, 1)
+    rng = generator(people, 1)
     flips = rng.random(len(people.y)) < 1 / (1 + math.exp(epsilon))
     return learnt(people, people.y ^ flips)
 
 
 def by_updates(people: People, epsilon: float, plan: Plan) -> float:
     """Returns the accuracy of the average model over the rounds."""
-    rng = coins(people, 2)
+    rng = generator(people, 2)
     n, model = len(people.y), LogisticRegression(features=people.x.shape[1])
     release = privately(model.dimension, epsilon / plan.participations, plan.direction, plan.radius)
     theta, mean = np.zeros(model.dimension), np.zeros(model.dimension)
@@ -192,7 +192,7 @@ def gradients_of(theta: Reals, x: Reals, y: Integers) -> Reals:
 
 def by_trusted_learner(people: People, epsilon: float) -> float:
     """Returns the accuracy after rounds with all people, if the learner adds noise for a central (epsilon, 1/n^2)."""
-    rng = coins(people, 3)
+    rng = generator(people, 3)
     n, dimension = len(people.y), people.x.shape[1] + 1
     sigma = central_sigma(n, dimension, epsilon)
     theta, mean = np.zeros(dimension), np.zeros(dimension)

@@ -49,22 +49,22 @@ class LastLayer:
         rows = features.shape[1]
         for first in range(0, len(features), block):
             x, y = features[first : first + block], labels[first : first + block]
-            gaps = np.exp(self._log_chances(parameters, x))
+            gaps = np.exp(self._log_probabilities(parameters, x))
             clients, each = np.indices(y.shape)
             gaps[clients, each, y] -= 1.0
             yield from (gaps.transpose(0, 2, 1) @ x / np.float32(rows)).reshape(len(x), -1)
 
     def predict(self, parameters: Vector, features: Rows) -> npt.NDArray[np.int64]:
         """Returns the most likely class of each row, shape (n,)."""
-        return np.asarray(self._log_chances(parameters, features).argmax(axis=-1), dtype=np.int64)
+        return np.asarray(self._log_probabilities(parameters, features).argmax(axis=-1), dtype=np.int64)
 
     def measure(self, parameters: Vector, features: Rows, labels: Labels) -> tuple[float, float]:
         """Returns the accuracy and the mean loss in nats for rows of shape (n, k) with labels of shape (n,)."""
-        logs = self._log_chances(parameters, features)
+        logs = self._log_probabilities(parameters, features)
         of_label = logs[np.arange(len(labels)), labels]
         return float((logs.argmax(axis=-1) == labels).mean()), float(-of_label.mean(dtype=np.float64))
 
-    def _log_chances(self, parameters: Vector, features: Rows) -> Rows:
+    def _log_probabilities(self, parameters: Vector, features: Rows) -> Rows:
         logits = features @ parameters.reshape(self.start.shape).astype(np.float32).T
         logits -= logits.max(axis=-1, keepdims=True)
         return np.asarray(logits - np.log(np.exp(logits).sum(axis=-1, keepdims=True)))

@@ -168,7 +168,7 @@ class Curve:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Played:
+class CurveState:
     """State of a curve, and its guarantee.
 
     Args:
@@ -194,7 +194,7 @@ class Played:
     cpu_seconds: float
 
 
-def played(plan: Plan, curve: Curve, data: Data) -> Iterator[Played]:
+def run_curve(plan: Plan, curve: Curve, data: Data) -> Iterator[CurveState]:
     """Runs a curve and yields its state at each measurement: before the first round, every ``plan.every`` rounds, and
     after the last."""
     private = curve.noise != NOT_PRIVATE
@@ -213,11 +213,11 @@ def played(plan: Plan, curve: Curve, data: Data) -> Iterator[Played]:
     rate = min(plan.rate, plan.noise_length / length) if private else plan.rate
     adding = ReportSum(mechanism=mechanism, projection=projection, mode=curve.mode)
     average = NoisyAverage(dimension=network.dimension, projection=projection, expected_cohort=plan.cohort, sigma=sigma)
-    parameters, reports, refused, coins = network.initial(SEED), 0, 0, Replay(SEED, 0)
+    parameters, reports, refused, choices = network.initial(SEED), 0, 0, Replay(SEED, 0)
     began = time.process_time()
     for number in range(curve.rounds + 1):
         if number % plan.every == 0 or number == curve.rounds:
-            yield Played(
+            yield CurveState(
                 round=number,
                 parameters=parameters,
                 sigma=sigma,
@@ -234,10 +234,10 @@ def played(plan: Plan, curve: Curve, data: Data) -> Iterator[Played]:
         cohort = np.flatnonzero(words < np.uint64(int(plan.sampling_rate * 2**64)))
         images = plan.seen(data.clients[cohort])
         updates = network.gradients(parameters, images, data.labels[cohort], block=plan.block)
-        summed = adding.of(updates, coins.update_generator(round_id=b"", number=number))
+        summed = adding.of(updates, choices.update_generator(round_id=b"", number=number))
         released = summed.total / plan.cohort
         if sigma > 0.0:  # a round without reports releases only noise
-            released += average.release([], coins.noise_generator(round_id=b"", number=number, reports=b""))
+            released += average.release([], choices.noise_generator(round_id=b"", number=number, reports=b""))
         parameters = parameters - rate * released
         reports, refused = reports + summed.reports, refused + summed.refused
 

@@ -9,7 +9,7 @@ from dataclasses import asdict, replace
 from frame import Study
 from kept_curves import once
 from network_picture import draw
-from network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Curve, Data, Plan, one_thread, played
+from network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Curve, Data, Plan, one_thread, run_curve
 from network_table import Claims, Row, failures, header
 
 FOLDERS = {
@@ -36,7 +36,7 @@ def quick(plan: Plan) -> Plan:
 
 def train(plan: Plan, curve: Curve, data: Data) -> Iterator[Row]:
     """Runs a curve and measures it on held-out rows."""
-    for at in played(plan, curve, data):
+    for at in run_curve(plan, curve, data):
         seen = plan.network.predict(at.parameters, plan.seen(data.test)) == data.test_labels
         yield Row(
             noise=curve.noise,
@@ -66,11 +66,11 @@ def play(plan: Plan, chosen: Iterable[Curve], data: Data, study: Study) -> list[
     one_thread()
     rows: list[Row] = []
     for curve in chosen:
-        rows += once(study, curve.name, Row, lambda curve=curve: _told(curve, train(plan, curve, data)))
+        rows += once(study, curve.name, Row, lambda curve=curve: _with_progress(curve, train(plan, curve, data)))
     return rows
 
 
-def _told(curve: Curve, rows: Iterable[Row]) -> Iterator[Row]:
+def _with_progress(curve: Curve, rows: Iterable[Row]) -> Iterator[Row]:
     for row in rows:
         print(f"{curve.name:<30} round {row.round:>4}  {row.accuracy:.4f}  {row.cpu_seconds:7.1f} s", flush=True)
         yield row

@@ -132,10 +132,10 @@ def sandwich(private: Separated | None, signal: float = SIGNAL) -> float:
     curvature = p * (1 - p)
     h_along, h_across = w @ (curvature * t * t), w @ (curvature * across_part)
     moment, spread = np.zeros_like(t), np.zeros_like(t)  # E r^2 + Var S, and the isotropic part
-    for chance, r in ((p, 1 - p), (1 - p, p)):
+    for probability, r in ((p, 1 - p), (1 - p, p)):
         second = r * r + (variances(private, r) if private else 0.0)
-        moment += chance * second
-        spread += chance * second * (private.direction.variance if private else 0.0) / DIMENSION
+        moment += probability * second
+        spread += probability * second * (private.direction.variance if private else 0.0) / DIMENSION
     s_along = w @ (moment * t * t + spread)
     s_across = w @ (moment * across_part + spread)
     return float(s_along / h_along**2 + (DIMENSION - 1) * s_across / h_across**2)
@@ -221,7 +221,7 @@ class Pass:
 def trial(number: int, mode: str, levels: Sequence[str], people: int = PEOPLE) -> Iterator[Row]:
     """Runs all values of eps1 on the same people."""
     rng = randomness.numpy_generator(SEED, randomness.Stream.DATA, number)
-    coins = randomness.numpy_generator(SEED, randomness.Stream.DATA, 1_000_000 + number)
+    noise_rng = randomness.numpy_generator(SEED, randomness.Stream.DATA, 1_000_000 + number)
     truth = rng.standard_normal(DIMENSION)
     truth *= SIGNAL / np.linalg.norm(truth)
     named = [(PLAIN, ""), *((mode, level) for level in levels)]
@@ -240,7 +240,7 @@ def trial(number: int, mode: str, levels: Sequence[str], people: int = PEOPLE) -
         for one in passes:
             if batch == round(WARM_UP * batches) + 1:
                 one.averaged = 0
-            one.step(x, y, size, coins)
+            one.step(x, y, size, noise_rng)
             if batch in shown:
                 yield row(one, number, people, batch * BATCH, truth)
     if kept_x:

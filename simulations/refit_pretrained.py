@@ -73,7 +73,7 @@ from typing import Literal
 from frame import Study
 from kept_curves import once
 from last_layer import LastLayer
-from network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Plan, one_thread, played
+from network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Plan, one_thread, run_curve
 from network_study import FOLDERS
 from p2p_labeldp.updates.accounting.epsilon import PeerLedger, most_participations
 from refit_picture import draw
@@ -138,7 +138,7 @@ def measured(task: Task, plan: Plan, curve: Curve) -> Iterator[Row]:
             return 0.0
         return PeerLedger(epsilon=level, participations=reports).reconstruction(task.log_prior).log_success
 
-    for at in played(plan, curve, task.data):
+    for at in run_curve(plan, curve, task.data):
         accuracy, loss = layer.measure(at.parameters, task.data.test, task.data.test_labels)
         print(
             f"{task.name:<26} {curve.name:<22} {plan.cohort:>6g} round {at.round:>3}"
@@ -252,13 +252,13 @@ def main() -> int:
     study = Study.from_command_line(__file__, __doc__, quick=QUICK, folders=FOLDERS)
     one_thread()
     rows: list[Row] = []
-    said: list[str] = []
+    notes: list[str] = []
     for tasks, line in (words(quick=study.quick), images(study.folders["data-dir"], quick=study.quick)):
-        said.append(line)
+        notes.append(line)
         for make in tasks.values():
             rows += play(study, make())
     rows.sort(key=lambda row: NAMES.index(row.task))
-    study.write_table((asdict(row) for row in rows), header=header(rows, said))
+    study.write_table((asdict(row) for row in rows), header=header(rows, notes))
     if study.quick:
         return study.verdict(structure(rows), held="counts and guarantees are right")
     draw(rows, study)

@@ -84,7 +84,7 @@ def share(rows: Sequence[Row], curve: Sequence[Row]) -> float:
     return (worth(curve[-1]) - start) / (worth(plain[-1]) - start)
 
 
-def header(rows: Sequence[Row], said: Sequence[str]) -> list[str]:
+def header(rows: Sequence[Row], notes: Sequence[str]) -> list[str]:
     """Returns the header lines of the table."""
     lines = [
         MODES,
@@ -96,7 +96,7 @@ def header(rows: Sequence[Row], said: Sequence[str]) -> list[str]:
         " log_success_one, log_success_all: of its bound after one report and after most_reports",
         f"reconstructed is, of images, features to within {ALPHA:g} in direction; of words, all but {WRONG}",
         "loss is in nats",
-        *said,
+        *notes,
     ]
     if any(row.data == "unverified" for row in rows):
         lines.append("unverified: the data files are not the published ones")

@@ -71,7 +71,7 @@ def images(folder: Path | None, *, quick: bool) -> tuple[dict[str, Callable[[], 
         of: refit_images.seen_by(parameters, digits, clothes, people=people, tested=tested, public=public)
         for of, parameters in (("trained", trained), ("untrained", MNIST.initial(SEED)))
     }
-    said = (
+    note = (
         f"images: the network as it is gets {refit_images.accuracy(trained, digits, tested):.4f} of digits right,"
         f" {refit_images.accuracy(trained, clothes, tested):.4f} of clothes by the digits' own last layer"
     )
@@ -79,7 +79,7 @@ def images(folder: Path | None, *, quick: bool) -> tuple[dict[str, Callable[[], 
         IMAGES: lambda: task(IMAGES, found["trained"], 1024),
         NARROW: lambda: task(NARROW, found["trained"], 128),
         UNTRAINED: lambda: task(UNTRAINED, found["untrained"], 1024),
-    }, said
+    }, note
 
 
 def words(*, quick: bool) -> tuple[dict[str, Callable[[], Task]], str]:
@@ -111,11 +111,11 @@ def words(*, quick: bool) -> tuple[dict[str, Callable[[], Task]], str]:
         )
         return Task(name=name, plan=plan, data=data, log_prior=prior)
 
-    said = (
+    note = (
         f"words: the vocabulary covers {covered / sum(map(len, old.values())):.3f} of the new population's words; the"
         f" rest is neither learned nor measured; a client has {refit_words.PREDICTED}"
     )
     return {
         WORDS: lambda: task(WORDS, LastLayer(start=model.last)),
         FROM_ZEROS: lambda: task(FROM_ZEROS, LastLayer(start=np.zeros_like(model.last))),
-    }, said
+    }, note

@@ -95,8 +95,8 @@ def read() -> tuple[Chapters, bool]:
     for verse, first in bible.verse_start_indices.items():
         text = bible.scripture_content[first : bible.verse_end_indices[verse]]
         chapters.setdefault(verse // 1000, []).extend(split(text))
-    told = "\n".join(f"{number} {' '.join(words)}" for number, words in chapters.items())
-    return chapters, hashlib.sha256(told.encode()).hexdigest() == SHA256
+    content = "\n".join(f"{number} {' '.join(words)}" for number, words in chapters.items())
+    return chapters, hashlib.sha256(content.encode()).hexdigest() == SHA256
 
 
 def split(text: str) -> list[str]:

@@ -34,8 +34,7 @@ from functools import lru_cache
 import numpy as np
 
 from p2p_labeldp.accounting import multiclass
-from p2p_labeldp.accounting.distributions import exact_loss as exact
-from p2p_labeldp.accounting.distributions import reported_ones as tables
+from p2p_labeldp.accounting.distributions import exact_loss, reported_ones
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, pmf, pmf_by_share
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool, laws_within
@@ -180,9 +179,9 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
 
 def _without_flips(coalition: Coalition, target: float) -> float:
     """Returns epsilon for f = 0, or infinity if no eps up to ``MAX_EXPONENT`` meets the target."""
-    if target == 0 or delta(coalition, tables.MAX_EXPONENT) > target:
+    if target == 0 or delta(coalition, reported_ones.MAX_EXPONENT) > target:
         return math.inf
-    low, high = 0.0, tables.MAX_EXPONENT
+    low, high = 0.0, reported_ones.MAX_EXPONENT
     while high - low > PRECISION * high:
         middle = (low + high) / 2
         low, high = (low, middle) if delta(coalition, middle) <= target else (middle, high)
@@ -204,14 +203,14 @@ def occupancy(draws: int, cells: int, marked: int) -> Floats:
 
     The entries are for u = 0 .. min(draws, marked).
     """
-    law = np.zeros(min(draws, marked) + 1)
-    law[0] = 1.0
-    hit = np.arange(law.size)
+    distribution = np.zeros(min(draws, marked) + 1)
+    distribution[0] = 1.0
+    hit = np.arange(distribution.size)
     for _ in range(draws):
-        fresh = law * (marked - hit) / cells
-        law = law * (1 - (marked - hit) / cells)
-        law[1:] += fresh[:-1]
-    return law
+        fresh = distribution * (marked - hit) / cells
+        distribution = distribution * (1 - (marked - hit) / cells)
+        distribution[1:] += fresh[:-1]
+    return distribution
 
 
 def _unseen_exactly(coalition: Coalition, epsilon: float) -> float:
@@ -240,7 +239,7 @@ def _unseen_exactly(coalition: Coalition, epsilon: float) -> float:
                     by_labels[k] += np.outer(
                         probability * chosen[k, j] * flipped[j, a] * divergences, colluder_ones[:, c]
                     )
-    return float(by_labels.max()) * (1 + tables.ROUNDING)
+    return float(by_labels.max()) * (1 + reported_ones.ROUNDING)
 
 
 def _report_counts(coalition: Coalition) -> list[tuple[int, float]]:
@@ -250,9 +249,9 @@ def _report_counts(coalition: Coalition) -> list[tuple[int, float]]:
     """
     if not coalition.query_logs:
         return [(coalition.reports, 1.0)]
-    law = pmf(coalition.reports, 1 - coalition.colluders / coalition.cluster_size, 0, coalition.reports)
+    distribution = pmf(coalition.reports, 1 - coalition.colluders / coalition.cluster_size, 0, coalition.reports)
     counts, carried = [], 0.0
-    for n, weight in enumerate(law):
+    for n, weight in enumerate(distribution):
         carried += float(weight)
         if carried > LEAST_WEIGHT or n == coalition.reports:
             counts.append((n, carried))
@@ -269,12 +268,12 @@ def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: floa
     rows = []
     for chunk in pool.chunks():
         others = pool.laws(chunk)
-        law = tables.Rows(
+        distribution = reported_ones.Rows(
             first=chunk.first,
             zero=others @ by_share[chunk.low : chunk.high + 1],
             one=others @ by_share[chunk.low + 1 : chunk.high + 2],
         )
-        rows.append(tables.deltas(law, pool.flip_probability, epsilon))
+        rows.append(reported_ones.deltas(distribution, pool.flip_probability, epsilon))
     return np.concatenate(rows) * math.exp(-2 * LOG_SCALE)
 
 
@@ -329,17 +328,17 @@ def _most_hit(coalition: Coalition) -> tuple[int, float]:
 def _resampled(coalition: Coalition, pool: int, reports: int, epsilon: float) -> float:
     if coalition.num_classes > 2:
         return multiclass.delta(coalition.members(pool, reports), epsilon)
-    return exact.loss_at_epsilon(_cluster(coalition, pool, reports), epsilon).delta
+    return exact_loss.loss_at_epsilon(_cluster(coalition, pool, reports), epsilon).delta
 
 
 def _inverse(coalition: Coalition, pool: int, reports: int) -> Callable[[float], float]:
     """Returns the epsilon of resampling among ``pool`` members, as a function of delta."""
     if coalition.num_classes > 2:
         return multiclass.inverse(coalition.members(pool, reports))
-    return lambda delta: exact.loss_at_delta(_cluster(coalition, pool, reports), delta).epsilon
+    return lambda delta: exact_loss.loss_at_delta(_cluster(coalition, pool, reports), delta).epsilon
 
 
 def _cluster(coalition: Coalition, pool: int, reports: int) -> Cluster:
     """Returns a two-class cluster. A coalition's epsilon evaluates it several times, so its work limit is lower."""
     cluster = Cluster(pool=pool, reports=reports, flip_probability=coalition.flip_probability)
-    return exact.narrow(cluster, exact.MOST_COUNTS / 3) if coalition.colluders else cluster
+    return exact_loss.narrow(cluster, exact_loss.MOST_COUNTS / 3) if coalition.colluders else cluster

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from p2p_labeldp.accounting.distributions import branch_and_bound as scan
+from p2p_labeldp.accounting.distributions import branch_and_bound
 from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import loss_at_delta
@@ -92,7 +92,7 @@ def fresh_rounds_epsilon(
         losses = _losses(mixture_pair(mixture), interval)
         return float(losses.self_compose(count).get_epsilon_for_delta(target - count * exceeded)), 1
 
-    worst = scan.worst_count(cluster.pool, evaluate, lambda best: 1e-4 * best)
+    worst = branch_and_bound.worst_count(cluster.pool, evaluate, lambda best: 1e-4 * best)
     return min(basic, worst.value)
 
 
@@ -133,15 +133,15 @@ def loss_distribution(
     )
 
 
-def _log_masses(law: Floats, omitted: float) -> dict[Any, float]:
+def _log_masses(distribution: Floats, omitted: float) -> dict[Any, float]:
     """Returns the log probability of each outcome.
 
     The truncated mass becomes an extra outcome with infinite loss, so that the probabilities sum to 1.
     """
-    masses: dict[Any, float] = {t: math.log(mass) for t, mass in enumerate(law) if mass > 0}
-    missing = max(1.0 - float(law.sum()), omitted)
+    masses: dict[Any, float] = {t: math.log(mass) for t, mass in enumerate(distribution) if mass > 0}
+    missing = max(1.0 - float(distribution.sum()), omitted)
     if missing > 0:
-        masses[id(law)] = math.log(missing)
+        masses[id(distribution)] = math.log(missing)
     return masses
 
 

@@ -37,12 +37,12 @@ def least_flips(size: Ints, holding: Ints, *, delta: Floats, epsilon: float, mos
         most: Flip probabilities that are known to hold.
     """
     search = _Search(size, holding, delta, epsilon, most)
-    everyone = np.arange(len(size))
-    some = np.unique(np.linspace(0, len(everyone) - 1, FAR).astype(np.int64))
+    indices = np.arange(len(size))
+    some = np.unique(np.linspace(0, len(indices) - 1, FAR).astype(np.int64))
     search.solve(some, wide=True)
-    if len(everyone) > len(some):
+    if len(indices) > len(some):
         search.interpolate(some)
-        search.solve(np.setdiff1d(everyone, some), wide=False)
+        search.solve(np.setdiff1d(indices, some), wide=False)
     return numbers(search.holds)
 
 
@@ -111,8 +111,8 @@ class _Search:
             log = np.log(flip)
             with np.errstate(divide="ignore", invalid="ignore"):
                 slope = (gap - last_gap[chosen]) / (log - last_log[chosen])
-            believed = (slope > STEEPEST) & (slope < FLATTEST) & (np.abs(log - last_log[chosen]) > 1e-4)
-            self._slope[chosen] = np.where(believed, slope, self._slope[chosen])
+            plausible = (slope > STEEPEST) & (slope < FLATTEST) & (np.abs(log - last_log[chosen]) > 1e-4)
+            self._slope[chosen] = np.where(plausible, slope, self._slope[chosen])
             self._guess[chosen] = log - np.clip(gap / self._slope[chosen], -LONGEST, LONGEST)
             last_log[chosen], last_gap[chosen] = log, gap
             reach[chosen] = np.maximum(1, reach[chosen] // 2)

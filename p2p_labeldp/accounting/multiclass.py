@@ -161,7 +161,9 @@ def resampled_bound(classes: Classes) -> Pair:
         high = min(low + width - 1, last)
         weight = float(weights[low - first : high - first + 1].sum())
         cells = _report_cells(r, (high + 1) / s, max(1, width // 4))
-        for (_, probability), (zero, one) in zip(cells, _laws(low, [reports for reports, _ in cells]), strict=True):
+        for (_, probability), (zero, one) in zip(
+            cells, _reported_ones(low, [reports for reports, _ in cells]), strict=True
+        ):
             scale = weight * probability * classes.pair_mass
             left.append(((1 - flip) * zero + flip * one) * scale)
             right.append((flip * zero + (1 - flip) * one) * scale)
@@ -178,19 +180,23 @@ def three_categories(classes: Classes) -> Pair:
     hiding = min(1.0, 2 * q)
     mean = (s - 1) * hiding
     first, last = window(s - 1, mean, mean, mean * (1 - hiding), TAIL)
-    law = np.zeros((2, r + 1, r + 1))
+    distribution = np.zeros((2, r + 1, r + 1))
     for n, weight in zip(range(first, last + 1), pmf(s - 1, hiding, first, last), strict=True):
         cells = _report_cells(r, (n + 1) / s, 1)
-        for (reports, probability), (zero, one) in zip(cells, _laws(n, [top for top, _ in cells]), strict=True):
-            law[0, reports, : reports + 1] += weight * probability * mass * ((1 - flip) * zero + flip * one)
-            law[1, reports, : reports + 1] += weight * probability * mass * (flip * zero + (1 - flip) * one)
+        for (reports, probability), (zero, one) in zip(
+            cells, _reported_ones(n, [top for top, _ in cells]), strict=True
+        ):
+            distribution[0, reports, : reports + 1] += weight * probability * mass * ((1 - flip) * zero + flip * one)
+            distribution[1, reports, : reports + 1] += weight * probability * mass * (flip * zero + (1 - flip) * one)
         if mass < 1:  # the victim output a third label, so only the n others output a or b
             for reports, probability in _report_cells(r, n / s, 1):
-                law[:, reports, : reports + 1] += weight * probability * (1 - mass) * _without_victim(n, reports)
-    return Pair(left=law[0], right=law[1], omitted=6 * TAIL)
+                distribution[:, reports, : reports + 1] += (
+                    weight * probability * (1 - mass) * _without_victim(n, reports)
+                )
+    return Pair(left=distribution[0], right=distribution[1], omitted=6 * TAIL)
 
 
-def _laws(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
+def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
     """Yields the distributions of T_a given the victim's bit 0 and 1, for each N in the ascending list ``reports``.
 
     T_a counts the ones in N draws from n fair bits and the victim's bit.
@@ -216,18 +222,18 @@ def _laws(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
 def _without_victim(n: int, reports: int) -> Floats:
     if n == 0:
         return np.ones(1)
-    law: Floats = pmf(n, 0.5, 0, n) @ pmf_by_share(reports, n, (0, n), (0, reports))
-    return law
+    distribution: Floats = pmf(n, 0.5, 0, n) @ pmf_by_share(reports, n, (0, n), (0, reports))
+    return distribution
 
 
 def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:
     """Groups N ~ Bin(r, share) into cells of ``width`` values. Returns (largest N, probability) of each, ascending."""
     mean = r * min(1.0, share)
     first, last = window(r, mean, mean, mean * (1 - min(1.0, share)), TAIL)
-    law = pmf(r, min(1.0, share), first, last)
+    distribution = pmf(r, min(1.0, share), first, last)
     return [
-        (first + min(start + width, law.size) - 1, float(law[start : start + width].sum()))
-        for start in range(0, law.size, width)
+        (first + min(start + width, distribution.size) - 1, float(distribution[start : start + width].sum()))
+        for start in range(0, distribution.size, width)
     ]
 
 

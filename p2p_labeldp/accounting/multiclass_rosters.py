@@ -71,7 +71,7 @@ def _grid() -> npt.NDArray[np.int64]:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Told:
+class _BitSums:
     """Distributions of the ones among n fair bits and the victim's bit, and of T for each N of ``tops``.
 
     Each distribution is given for the victim's bit 0 and for its bit 1, and padded with zeros.
@@ -99,11 +99,11 @@ def _divergence(zero: Floats, one: Floats, wrong: float, exp_epsilon: float) -> 
 
 
 @lru_cache(maxsize=512)
-def _told(n: int) -> _Told:
+def _bit_sums(n: int) -> _BitSums:
     bits = pmf(n, 0.5, 0, n)
     sums = np.append(bits, 0.0), np.append(0.0, bits)
     if n > LARGEST_N:
-        return _Told(sums, np.zeros(0, dtype=np.int64), (np.zeros((0, 0)),) * 2)
+        return _BitSums(sums, np.zeros(0, dtype=np.int64), (np.zeros((0, 0)),) * 2)
     width = half_width(n + 1, BAND)
     tops = _grid()
     tops = tops[(tops >= n + 1 - width) & (tops <= n + 1 + width)]
@@ -112,7 +112,7 @@ def _told(n: int) -> _Told:
     # With the victim's bit 1, T is distributed as N - T with its bit 0: all bits are flipped.
     place = tops[:, None] - np.arange(zero.shape[1])
     one = np.where(place >= 0, np.take_along_axis(zero, np.maximum(place, 0), axis=1), 0.0)
-    return _Told(sums, tops, (zero, one))
+    return _BitSums(sums, tops, (zero, one))
 
 
 def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> Floats:
@@ -130,9 +130,9 @@ def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> F
     product = (np.exp(exponent - scale[:, None]) * weights) @ np.exp(np.multiply.outer(log_miss, tops - least))
     logs = log_factorials(int(tops[-1]))
     rest = tops[:, None] - t
-    law: Floats = np.exp(logs[tops][:, None] - logs[t] - logs[np.maximum(rest, 0)] + scale) * product.T
-    law[rest < 0] = 0.0
-    return law
+    distribution: Floats = np.exp(logs[tops][:, None] - logs[t] - logs[np.maximum(rest, 0)] + scale) * product.T
+    distribution[rest < 0] = 0.0
+    return distribution
 
 
 class ClassRoster:
@@ -155,49 +155,49 @@ class ClassRoster:
 
     def failing_pool(self, flip_probability: float, epsilon: float, delta: float) -> int | None:
         """Returns the pool with the largest bound if that is above ``delta``, otherwise None."""
-        question = _question(self, flip_probability, epsilon)
-        if question.local <= delta:
+        bounds = _pool_bounds(self, flip_probability, epsilon)
+        if bounds.local <= delta:
             return None
-        room = (delta - question.added - self.hit * question.local) / (1 - self.hit)
-        bound, pool = self._worst(question, room)
+        room = (delta - bounds.added - self.hit * bounds.local) / (1 - self.hit)
+        bound, pool = self._worst(bounds, room)
         return pool if bound > room else None
 
     def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float:
         """Returns ln(bound / ``delta``) for one pool, or minus infinity if the flip alone meets ``delta``."""
-        question = _question(self, flip_probability, epsilon)
-        if question.local <= delta:
+        bounds = _pool_bounds(self, flip_probability, epsilon)
+        if bounds.local <= delta:
             return -math.inf
-        total = self._total(question, question.bound(pool, pool))
+        total = self._total(bounds, bounds.bound(pool, pool))
         return math.log(total / delta) if delta > 0 else math.inf
 
     def delta(self, flip_probability: float, epsilon: float) -> float:
         """Returns the certified bound on the roster's delta at ``epsilon``."""
-        question = _question(self, flip_probability, epsilon)
-        if question.local == 0:
+        bounds = _pool_bounds(self, flip_probability, epsilon)
+        if bounds.local == 0:
             return 0.0
-        return min(question.local, self._total(question, self._worst(question, 0.0)[0]))
+        return min(bounds.local, self._total(bounds, self._worst(bounds, 0.0)[0]))
 
-    def _total(self, question: _Question, bound: float) -> float:
-        return self.hit * question.local + (1 - self.hit) * bound + question.added
+    def _total(self, bounds: _PoolBounds, bound: float) -> float:
+        return self.hit * bounds.local + (1 - self.hit) * bound + bounds.added
 
-    def _worst(self, question: _Question, enough: float) -> tuple[float, int]:
+    def _worst(self, bounds: _PoolBounds, enough: float) -> tuple[float, int]:
         """Returns the largest bound of a pool, and that pool. Stops early if a bound for all is at most ``enough``."""
-        blocks = [(-question.bound(1, self.size), 1, self.size)]
+        blocks = [(-bounds.bound(1, self.size), 1, self.size)]
         while True:
             bound, first, last = heapq.heappop(blocks)
             if first == last or -bound <= enough:
                 return -bound, last
             middle = (first + last) // 2
             for half in ((first, middle), (middle + 1, last)):
-                heapq.heappush(blocks, (max(-question.bound(*half), bound), *half))
+                heapq.heappush(blocks, (max(-bounds.bound(*half), bound), *half))
 
 
 @lru_cache(maxsize=4)  # a search asks about one pool, then about all
-def _question(roster: ClassRoster, flip_probability: float, epsilon: float) -> _Question:
-    return _Question(roster, flip_probability, epsilon)
+def _pool_bounds(roster: ClassRoster, flip_probability: float, epsilon: float) -> _PoolBounds:
+    return _PoolBounds(roster, flip_probability, epsilon)
 
 
-class _Question:
+class _PoolBounds:
     """Bounds on delta for the pools of one roster, at a fixed flip probability and epsilon."""
 
     def __init__(self, roster: ClassRoster, flip_probability: float, epsilon: float) -> None:
@@ -221,7 +221,7 @@ class _Question:
         if held * self.local <= 2 * TAIL:
             return held * self.local
         least, most = (max(1, pool - 2 * self._roster.colluders) - 1 for pool in (first, last))
-        low, high, weights = self._hiders(least, most)
+        low, high, weights = self._fair_bit_cells(least, most)
         by_cell = self._means(low, np.minimum(1.0, (high + 1) / first), reports)
         if first < last:
             by_cell = np.maximum.accumulate(by_cell[::-1])[::-1]
@@ -236,14 +236,14 @@ class _Question:
         size, least = self._roster.size, self._roster.holding
         mean = pool
         most = min(size, max(least, math.ceil(mean + half_width(mean * (1 - pool / size), TAIL))))
-        law = pmf(size, pool / size, least, most)
-        width = -(-law.size // REPORT_CELLS)
-        for start in range(0, law.size, width):
-            weight = float(law[start : start + width].sum())
+        distribution = pmf(size, pool / size, least, most)
+        width = -(-distribution.size // REPORT_CELLS)
+        for start in range(0, distribution.size, width):
+            weight = float(distribution[start : start + width].sum())
             if weight > 0:
-                yield least + min(start + width, law.size) - 1, weight
+                yield least + min(start + width, distribution.size) - 1, weight
 
-    def _hiders(self, least: int, most: int) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Floats]:
+    def _fair_bit_cells(self, least: int, most: int) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Floats]:
         """Returns the first value, last value and probability of each cell of n, the number of fair bits.
 
         The probabilities are those of Bin(least, 2q). The cells extend to the upper tail of Bin(most, 2q).
@@ -255,10 +255,10 @@ class _Question:
         place = int(np.searchsorted(grid, bottom, side="right")) - 1
         starts = grid[place : int(np.searchsorted(grid, top, side="right"))]
         ends = np.minimum(grid[place + 1 : place + 1 + starts.size] - 1, top)
-        law = np.zeros(int(ends[-1]) - int(starts[0]) + 1)
+        distribution = np.zeros(int(ends[-1]) - int(starts[0]) + 1)
         reach = min(least, int(ends[-1]))
-        law[: reach - int(starts[0]) + 1] = pmf(least, self._hiding, int(starts[0]), reach)
-        return starts, ends, np.add.reduceat(law, starts - starts[0])
+        distribution[: reach - int(starts[0]) + 1] = pmf(least, self._hiding, int(starts[0]), reach)
+        return starts, ends, np.add.reduceat(distribution, starts - starts[0])
 
     def _means(self, low: npt.NDArray[np.int64], shares: Floats, reports: list[tuple[int, float]]) -> Floats:
         """Returns the expected divergence D for each cell of n, over N ~ Bin(r, share) and the (r, weight) pairs."""
@@ -281,8 +281,8 @@ class _Question:
         if key not in self._tables:
             for n in low.tolist():
                 if n not in self._divergences:
-                    self._divergences[n] = _told(n).divergences(self._wrong, self._exp_epsilon)
-            rows = [(_told(n).tops, self._divergences[n][0]) for n in low[low <= LARGEST_N].tolist()]
+                    self._divergences[n] = _bit_sums(n).divergences(self._wrong, self._exp_epsilon)
+            rows = [(_bit_sums(n).tops, self._divergences[n][0]) for n in low[low <= LARGEST_N].tolist()]
             tops = np.empty((len(rows), max((row.size for row, _ in rows), default=0)), dtype=np.int64)
             values = np.empty(tops.shape)
             for place, (row, divergences) in enumerate(rows):
@@ -323,13 +323,15 @@ def _mixture(r: npt.NDArray[np.int64], weights: Floats, shares: Floats, counts: 
     most = int(r[-1])
     if most <= TABLE:
         logs = log_factorials(most)
-        law = np.multiply.outer(np.log(shares), counts.astype(np.float64))
-        law += np.multiply.outer(np.log1p(-shares), (most - counts).astype(np.float64))
-        law += logs[most] - logs[counts] - logs[most - counts]
+        distribution = np.multiply.outer(np.log(shares), counts.astype(np.float64))
+        distribution += np.multiply.outer(np.log1p(-shares), (most - counts).astype(np.float64))
+        distribution += logs[most] - logs[counts] - logs[most - counts]
     else:
-        law = log_pmf(most, shares[:, None], counts)
+        distribution = log_pmf(most, shares[:, None], counts)
     fewer = (most - r)[:, None]
     factors = np.maximum(1 - fewer / (most - counts[:-1]), 0.0)  # of C(r, N)/C(R, N), one for each member of N
     ways = np.cumprod(np.concatenate((np.ones((r.size, 1)), factors), axis=1), axis=1)
-    mixed: Floats = np.exp(law) * (np.exp(np.multiply.outer(np.log1p(-shares), r - most)) @ (weights[:, None] * ways))
+    mixed: Floats = np.exp(distribution) * (
+        np.exp(np.multiply.outer(np.log1p(-shares), r - most)) @ (weights[:, None] * ways)
+    )
     return mixed

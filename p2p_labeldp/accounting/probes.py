@@ -106,8 +106,8 @@ def cut_off_delta(
     members = np.unique(np.linspace(1, size - 1, min(size - 1, CELLS)).astype(int))
     last = np.append(members[1:] - 1, size - 1)  # end of each cell: g grows with m, and the leak of a report falls
     passes = pass_probability(size, holding_minimum, last)
-    tells = np.maximum(1 - flip_probability - ratio * other - (members - 1) * (ratio - 1) * other, 0.0)
+    leak = np.maximum(1 - flip_probability - ratio * other - (members - 1) * (ratio - 1) * other, 0.0)
     reports = passes * last / size
-    added = (missing + 1) * float(np.max(passes / size * tells / np.maximum(1 - reports, 1 / size)))
+    added = (missing + 1) * float(np.max(passes / size * leak / np.maximum(1 - reports, 1 / size)))
     reserve = RESERVE / size**2 if missing <= MAX_LOSS_FOR_RESERVE * size else 0.0
     return min(1.0, max(0.0, added - reserve))

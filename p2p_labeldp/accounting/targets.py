@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import coalition, planning
+from p2p_labeldp.accounting import cluster, coalition, planning
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target
 from p2p_labeldp.errors import ConfigurationError
@@ -72,11 +71,11 @@ def plan(
     target = check_target(target_epsilon)
     at = planning.roster_delta(size) if delta is None else check_delta(delta)
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
-    asked = _Asked(size, check_classes(num_classes), holding, at)
-    flips = {LEARNER: asked.flip_for(0, target)}
-    with_mates = target if coalition_target is None else check_target(coalition_target, "coalition_target")
+    planner = _Planner(size, check_classes(num_classes), holding, at)
+    flips = {LEARNER: planner.flip_for(0, target)}
+    with_colluders = target if coalition_target is None else check_target(coalition_target, "coalition_target")
     if check_count(colluders, "colluders", least=0):
-        flips[COALITION] = asked.flip_for(colluders, with_mates)
+        flips[COALITION] = planner.flip_for(colluders, with_colluders)
     if local_target is not None:
         least = check_target(local_target, "local_target")
         flips[LOCAL] = planning.least_flip(lambda f: local_epsilon(f, num_classes) <= least, num_classes)
@@ -84,7 +83,7 @@ def plan(
     flip = flips[binding]
     return Plan(
         flip_probability=flip,
-        epsilon=asked.epsilon(colluders, flip),
+        epsilon=planner.epsilon(colluders, flip),
         delta=at,
         local_epsilon=local_epsilon(flip, num_classes),
         binding=binding,
@@ -93,7 +92,7 @@ def plan(
 
 
 @dataclass(frozen=True, slots=True)
-class _Asked:
+class _Planner:
     """A cluster to plan for, and the delta of its targets."""
 
     size: int
@@ -104,7 +103,7 @@ class _Asked:
     def flip_for(self, colluders: int, target: float) -> float:
         if self._as_roster:
             flip = planning.least_roster_flip(
-                self.size, self._least, target, self.delta, colluders, num_classes=self.num_classes
+                self.size, self._holding_minimum, target, self.delta, colluders, num_classes=self.num_classes
             )
         else:
             flip = planning.least_flip(self._holds(colluders, target))
@@ -115,17 +114,17 @@ class _Asked:
     def epsilon(self, colluders: int, flip: float) -> float:
         if self._as_roster:
             return planning.roster_epsilon(
-                self.size, self._least, flip, self.delta, colluders, num_classes=self.num_classes
+                self.size, self._holding_minimum, flip, self.delta, colluders, num_classes=self.num_classes
             )
-        with_mates = Coalition(cluster_size=self.size, colluders=colluders, flip_probability=flip)
-        return coalition.epsilon(with_mates, self.delta)
+        with_colluders = Coalition(cluster_size=self.size, colluders=colluders, flip_probability=flip)
+        return coalition.epsilon(with_colluders, self.delta)
 
     @property
     def _as_roster(self) -> bool:
         return self.holding is not None or self.num_classes > 2
 
     @property
-    def _least(self) -> int:
+    def _holding_minimum(self) -> int:
         return self.size if self.holding is None else self.holding
 
     def _holds(self, colluders: int, target: float) -> Callable[[float], bool]:
@@ -135,7 +134,7 @@ class _Asked:
             return lambda f: (
                 coalition.delta(Coalition(cluster_size=size, colluders=colluders, flip_probability=f), target) <= room
             )
-        return lambda f: resampling.profile(cluster_size=size, flip_probability=f, epsilons=[target])[0].delta <= room
+        return lambda f: cluster.profile(cluster_size=size, flip_probability=f, epsilons=[target])[0].delta <= room
 
 
 def least_size(*, flip_probability: float, target_epsilon: float, delta: float | None = None, most: int = 10**6) -> int:
@@ -160,7 +159,7 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
         if size == 1 and fixed is None:  # 1/s^2 = 1 says nothing
             return False
         at = planning.roster_delta(size) if fixed is None else fixed
-        return resampling.epsilon(cluster_size=size, flip_probability=f, delta=at) <= target
+        return cluster.epsilon(cluster_size=size, flip_probability=f, delta=at) <= target
 
     high = check_count(most, "most")
     if local_epsilon(f) <= target:  # whatever the size

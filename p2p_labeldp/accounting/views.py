@@ -16,8 +16,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import coalition, composition, multiclass, shuffle
+from p2p_labeldp.accounting import cluster, coalition, composition, multiclass, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import is_exact
@@ -72,9 +71,9 @@ def views(
     local = local_epsilon(f, num_classes) * (count if fresh else 1)
     release = _Release(size, f, exchange, num_classes, reports, count, fresh and count > 1)
     stated = [release.learner(at)]
-    for mates in sorted(set(colluders)):
-        if 0 < check_count(mates, "colluders", least=0) < size:
-            stated.append(release.coalition(mates, at if delta is not None else None))
+    for coalition_size in sorted(set(colluders)):
+        if 0 < check_count(coalition_size, "colluders", least=0) < size:
+            stated.append(release.coalition(coalition_size, at if delta is not None else None))
     stated.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
     stated.append(Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD))
     return stated
@@ -96,13 +95,15 @@ def roster_views(
     else:
         alone = roster_epsilon(size, holding, f, plan.delta, num_classes=classes)
     stated = [Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))]
-    for mates in sorted(set(colluders)):
-        if 0 < check_count(mates, "colluders", least=0) < size:
-            hit = 1 - (1 - 1 / size) ** mates
+    for coalition_size in sorted(set(colluders)):
+        if 0 < check_count(coalition_size, "colluders", least=0) < size:
+            hit = 1 - (1 - 1 / size) ** coalition_size
             at = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
-            found = roster_epsilon(size, holding, f, at, mates, num_classes=classes)
+            found = roster_epsilon(size, holding, f, at, coalition_size, num_classes=classes)
             stated.append(
-                Guarantee(view=f"learner+{mates}", epsilon=found, delta=at, method="bound: coalition in the roster")
+                Guarantee(
+                    view=f"learner+{coalition_size}", epsilon=found, delta=at, method="bound: coalition in the roster"
+                )
             )
     local = local_epsilon(f, classes)
     stated.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
@@ -180,9 +181,7 @@ class _Release:
             return Guarantee(
                 view="learner", epsilon=epsilon, delta=delta, method=f"composition: {self.rounds} fresh rounds"
             )
-        epsilon = resampling.epsilon(
-            cluster_size=self.size, flip_probability=self.flip, delta=delta, reports=self.reports
-        )
+        epsilon = cluster.epsilon(cluster_size=self.size, flip_probability=self.flip, delta=delta, reports=self.reports)
         return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=f"{self.kind}: resampling")
 
     @property
@@ -192,20 +191,20 @@ class _Release:
         large = Cluster(pool=self.size, reports=reports, flip_probability=min(self.flip, 0.5))
         return "exact" if self.num_classes > 2 or is_exact(large) else "bound"
 
-    def coalition(self, mates: int, delta: float | None) -> Guarantee:
+    def coalition(self, coalition_size: int, delta: float | None) -> Guarantee:
         if self.fresh or self.each != self.size:
             raise UnsupportedComposition(
                 "coalitions can be accounted only with one report per member and without fresh flips"
             )
-        view = f"learner+{mates}"
+        view = f"learner+{coalition_size}"
         if self.exchange == PERMUTE:  # members know their own flips; the shuffler hides the rest
-            rest = _Release(self.size - mates, self.flip, PERMUTE, self.num_classes, None, 1, False)
+            rest = _Release(self.size - coalition_size, self.flip, PERMUTE, self.num_classes, None, 1, False)
             at = roster_delta(self.size) if delta is None else delta
             found = rest.learner(at)
             return Guarantee(view=view, epsilon=found.epsilon, delta=at, method=found.method)
         group = Coalition(
             cluster_size=self.size,
-            colluders=mates,
+            colluders=coalition_size,
             flip_probability=self.flip,
             rounds=self.rounds,
             num_classes=self.num_classes,

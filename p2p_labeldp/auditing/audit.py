@@ -175,13 +175,13 @@ def audit_of_rounds(
         raise ConfigurationError("missing; the bound needs both", field="labels and reports")
     whole = (rounds.reports >= 0).all(axis=1) & (rounds.labels >= 0).all(axis=1)
     held = np.count_nonzero(rounds.labels == 1, axis=1)
-    told = np.count_nonzero(rounds.reports == 1, axis=1)
+    reported = np.count_nonzero(rounds.reports == 1, axis=1)
     for k in (ones, ones + 1):
         if not (whole & (held == k)).any():
             raise ConfigurationError(
                 f"no round in which {k} members have label 1 and all {size} reported", field="rounds"
             )
-    samples = [OnesSample(cluster_size=size, ones=k, counts=told[whole & (held == k)]) for k in (ones, ones + 1)]
+    samples = [OnesSample(cluster_size=size, ones=k, counts=reported[whole & (held == k)]) for k in (ones, ones + 1)]
     event = best_event(
         cluster_size=size,
         flip_probability=flip_probability,

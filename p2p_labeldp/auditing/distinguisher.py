@@ -45,9 +45,9 @@ class Direction(StrEnum):
 def binomial_distribution(trials: int, probability: float) -> Reals:
     """Returns P(Bin(trials, probability) = j), shape (trials + 1,)."""
     if probability <= 0.0 or probability >= 1.0:
-        law = np.zeros(trials + 1)
-        law[0 if probability <= 0.0 else trials] = 1.0
-        return law
+        distribution = np.zeros(trials + 1)
+        distribution[0 if probability <= 0.0 else trials] = 1.0
+        return distribution
     j = np.arange(trials + 1)
     return _normalised(_log_choose(trials) + j * math.log(probability) + (trials - j) * math.log1p(-probability))
 
@@ -83,19 +83,19 @@ def ones_distribution(
     flipped = flipped_distribution(
         cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=classes
     )
-    law = np.zeros(reports + 1)
+    distribution = np.zeros(reports + 1)
     inner = np.flatnonzero(flipped > NEGLIGIBLE * flipped.max())
     for end, last in ((0, 0), (cluster_size, reports)):
         if end in inner:
-            law[last] += flipped[end]
+            distribution[last] += flipped[end]
     inner = inner[(inner > 0) & (inner < cluster_size)]
     t = np.arange(reports + 1)
     choose = _log_choose(reports)
     for part in np.array_split(inner, 1 + inner.size * (reports + 1) // 2_000_000):  # at most 16 MB at a time
         share = part / cluster_size
         given = choose + t * np.log(share)[:, None] + (reports - t) * np.log1p(-share)[:, None]
-        law += flipped[part] @ np.exp(given)
-    return np.asarray(law / law.sum())
+        distribution += flipped[part] @ np.exp(given)
+    return np.asarray(distribution / distribution.sum())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -209,8 +209,8 @@ def _log_choose(n: int) -> Reals:
 
 
 def _normalised(logs: Reals) -> Reals:
-    law = np.exp(logs)
-    return np.asarray(law / law.sum())
+    distribution = np.exp(logs)
+    return np.asarray(distribution / distribution.sum())
 
 
 binomial_law, flipped_law, ones_law = binomial_distribution, flipped_distribution, ones_distribution

@@ -69,16 +69,18 @@ def check_ones(found: Findings, rounds: Sequence[Rounds], samples: Sequence[Ones
     by_ones: dict[str, dict[tuple[int, ...], list[Sample]]] = {}
 
     def add(size: int, ones: int, classes: int, target: int, histogram: Array) -> None:
-        law = _ones_distribution(size, ones, flips.of(size), classes)
+        distribution = _ones_distribution(size, ones, flips.of(size), classes)
         name = "ones_at_zero" if ones == 0 else "ones_at_size" if ones == size else "ones_between"
-        by_ones.setdefault(name, {}).setdefault((classes, target), []).append(Sample(law=law, counts=histogram))
+        by_ones.setdefault(name, {}).setdefault((classes, target), []).append(
+            Sample(law=distribution, counts=histogram)
+        )
 
     for sample in samples:
         add(sample.cluster_size, sample.ones, 2, 1, sample.histogram)
-        law = _ones_distribution(sample.cluster_size, sample.ones, flips.of(sample.cluster_size), 2)
-        median = int(np.searchsorted(np.cumsum(law), 0.5))
+        distribution = _ones_distribution(sample.cluster_size, sample.ones, flips.of(sample.cluster_size), 2)
+        median = int(np.searchsorted(np.cumsum(distribution), 0.5))
         above = sample.counts > median
-        found.add("serial_ones", shared_randomness.lagged_events(above, float(law[median + 1 :].sum()), 1))
+        found.add("serial_ones", shared_randomness.lagged_events(above, float(distribution[median + 1 :].sum()), 1))
     for part in rounds:
         if part.labels is None or part.reports is None:
             continue
@@ -111,18 +113,18 @@ def check_flips(found: Findings, rounds: Sequence[Rounds], flips: Flips) -> None
             continue
         f = flips.of(part.cluster_size)
         seen = (part.labels >= 0) & (flipped >= 0)
-        lied = seen & (flipped != part.labels)
+        changed = seen & (flipped != part.labels)
         for label in range(part.classes):
             of_label = part.labels == label
-            lies, tosses = (int(np.count_nonzero(array & of_label)) for array in (lied, seen))
-            totals.setdefault(label, []).append((lies, tosses, f))
-        members = [array.reshape(-1, part.clusters * part.cluster_size).sum(axis=0) for array in (lied, seen)]
+            changes, trials = (int(np.count_nonzero(array & of_label)) for array in (changed, seen))
+            totals.setdefault(label, []).append((changes, trials, f))
+        members = [array.reshape(-1, part.clusters * part.cluster_size).sum(axis=0) for array in (changed, seen)]
         pairs = np.unique(np.array(members), axis=1).T
         of_member = min(p_values.binomial(int(x), int(n), f) for x, n in pairs)
         found.add("flip_rate", min(1.0, of_member * members[0].size))
         if part.classes > 2:
             uniform = np.full(part.classes - 1, 1.0 / (part.classes - 1))
-            distance = (flipped[lied].astype(np.int64) - part.labels[lied]) % part.classes - 1
+            distance = (flipped[changed].astype(np.int64) - part.labels[changed]) % part.classes - 1
             found.add("lies", p_values.multinomial(np.bincount(distance, minlength=part.classes - 1), uniform))
     if totals:
         every = [counts for of_label in totals.values() for counts in of_label]
@@ -130,18 +132,18 @@ def check_flips(found: Findings, rounds: Sequence[Rounds], flips: Flips) -> None
 
 
 def _pooled(counts: Sequence[tuple[int, int, float]]) -> float:
-    successes, trials, chances = zip(*counts, strict=True)
-    return p_values.poisson_binomial(sum(successes), np.array(trials), np.array(chances))
+    successes, trials, probabilities = zip(*counts, strict=True)
+    return p_values.poisson_binomial(sum(successes), np.array(trials), np.array(probabilities))
 
 
 def _flipped_as_seen(part: Rounds) -> Array | None:
     """Returns the flipped bits, or those that the reports reveal: the bits of all members that were selected."""
     if part.flipped is not None or part.mates is None or part.reports is None:
         return part.flipped
-    betrayed = np.full(part.shape, -1, dtype=np.int64)
+    revealed = np.full(part.shape, -1, dtype=np.int64)
     row, column = np.nonzero((part.mates >= 0) & (part.reports >= 0))
-    betrayed[row, part.mates[row, column]] = part.reports[row, column]
-    return betrayed
+    revealed[row, part.mates[row, column]] = part.reports[row, column]
+    return revealed
 
 
 # Selection of members.
@@ -159,15 +161,15 @@ def check_mates(found: Findings, part: Rounds) -> None:
     uniform = np.full(s, 1.0 / s)
     blocks = min(shared_randomness.BLOCKS, s)
     block = mates * blocks // s
-    block_law = np.bincount(np.arange(s) * blocks // s) / s
+    block_shares = np.bincount(np.arange(s) * blocks // s) / s
     member = (row % part.clusters) * s + column
     of_member = np.bincount(member * blocks + block, minlength=part.clusters * s * blocks).reshape(-1, blocks)
     found.add(
         "mate_uniformity",
         p_values.multinomial(np.bincount(mates, minlength=s), uniform),
-        p_values.multinomial(np.bincount(block, minlength=blocks), block_law),
+        p_values.multinomial(np.bincount(block, minlength=blocks), block_shares),
         p_values.multinomial(np.bincount((mates - column) % s, minlength=s), uniform),
-        p_values.multinomial(of_member, block_law),
+        p_values.multinomial(of_member, block_shares),
     )
     whole = drawn.all(axis=1)
     if whole.any():
@@ -183,20 +185,20 @@ def check_self_picks(found: Findings, rounds: Sequence[Rounds]) -> None:
     if drawn:
         picks = sum(int(np.count_nonzero(mates == np.arange(part.cluster_size))) for part, mates in drawn)
         draws = np.array([int(np.count_nonzero(mates >= 0)) for _, mates in drawn])
-        chance = np.array([1.0 / part.cluster_size for part, _ in drawn])
-        found.add("self_picks", p_values.poisson_binomial(picks, draws, chance))
+        probability = np.array([1.0 / part.cluster_size for part, _ in drawn])
+        found.add("self_picks", p_values.poisson_binomial(picks, draws, probability))
 
 
 @lru_cache(maxsize=16)
 def occupancy_distribution(size: int) -> Reals:
     """Returns the probability that ``size`` uniform draws from ``size`` members hit exactly j different ones, shape
     (size + 1,)."""
-    law = np.zeros(size + 1)
-    law[0] = 1.0
+    distribution = np.zeros(size + 1)
+    distribution[0] = 1.0
     old = np.arange(size + 1) / size
     for _ in range(size):
-        law = law * old + np.concatenate(([0.0], law[:-1] * (1.0 - old[:-1])))
-    return law
+        distribution = distribution * old + np.concatenate(([0.0], distribution[:-1] * (1.0 - old[:-1])))
+    return distribution
 
 
 # Reports against flips and selected members.
@@ -297,7 +299,9 @@ def _check_common_reports(found: Findings, part: Rounds, f: float) -> None:
         ones = np.unique(np.count_nonzero(part.labels == target, axis=1))
         if ones.size != 1:
             continue
-        law = flipped_distribution(cluster_size=size, ones=int(ones[0]), flip_probability=f, classes=part.classes)
-        both = min(1.0, float(law @ (np.arange(size + 1) / size) ** 2))
+        distribution = flipped_distribution(
+            cluster_size=size, ones=int(ones[0]), flip_probability=f, classes=part.classes
+        )
+        both = min(1.0, float(distribution @ (np.arange(size + 1) / size) ** 2))
         events = (part.reports == target).reshape(-1, part.clusters * size)
         found.add("shared_coins", shared_randomness.common_events(events, both))

@@ -133,13 +133,13 @@ def broken(seen: Witnessed) -> list[str]:
     """Returns one line for each violated rule and party. The list is empty after a correct round."""
     found = {
         *no_repeats.violations(seen.facts, reports=seen.reports, liars=seen.liars),
-        *_ending(seen),
-        *_leaving(seen),
-        *_answering(seen),
-        *_accepting(seen),
-        *_closing(seen),
-        *_being_there(seen),
-        *_guaranteeing(seen),
+        *_check_outcomes(seen),
+        *_check_single_sends(seen),
+        *_check_answers(seen),
+        *_check_accepted_reports(seen),
+        *_check_tallies(seen),
+        *_check_readiness(seen),
+        *_check_rosters(seen),
     }
     return sorted(found)
 
@@ -165,41 +165,43 @@ def mate_p_value(shifts: Mapping[int, Mapping[int, int]]) -> float:
 
 def mate_shifts(seen: Witnessed) -> Iterable[tuple[int, int]]:
     """Yields (size, distance) for each selection by an honest peer."""
-    drawn = {fact.peer: fact.mate for fact in seen.facts if isinstance(fact, Asked) and fact.peer not in seen.liars}
-    for peer, mate in drawn.items():
+    drawn = {
+        event.peer: event.mate for event in seen.facts if isinstance(event, Asked) and event.peer not in seen.liars
+    }
+    for peer, selected in drawn.items():
         roster = seen.commitments.get(peer)
-        if roster is not None and peer in roster.members and mate in roster.members:
+        if roster is not None and peer in roster.members and selected in roster.members:
             size = len(roster.members)
-            yield size, (roster.members.index(mate) - roster.members.index(peer)) % size
+            yield size, (roster.members.index(selected) - roster.members.index(peer)) % size
 
 
 def _honest(seen: Witnessed, kind: type[Event]) -> Iterable[Event]:
-    return (fact for fact in seen.facts if isinstance(fact, kind) and fact.peer not in seen.liars)
+    return (event for event in seen.facts if isinstance(event, kind) and event.peer not in seen.liars)
 
 
-def _ending(seen: Witnessed) -> Iterable[str]:
-    ended = {fact.peer for fact in seen.facts if isinstance(fact, Ended)}
+def _check_outcomes(seen: Witnessed) -> Iterable[str]:
+    ended = {event.peer for event in seen.facts if isinstance(event, Ended)}
     for name in seen.running - seen.liars:
         if name in seen.unfinished:
             yield f"{name} does not end"
         elif name not in ended and isinstance(name, int):
             yield f"{name} has no outcome"
-    for fact in _honest(seen, Ended):
-        if fact.at > max(seen.rules.end, seen.unable_until.get(fact.peer, 0.0)) + 1e-6:
-            yield f"{fact.peer} ended after the report deadline and its grace period"
+    for event in _honest(seen, Ended):
+        if event.at > max(seen.rules.end, seen.unable_until.get(event.peer, 0.0)) + 1e-6:
+            yield f"{event.peer} ended after the report deadline and its grace period"
 
 
-def _leaving(seen: Witnessed) -> Iterable[str]:
+def _check_single_sends(seen: Witnessed) -> Iterable[str]:
     for what, left in (("request", [(p, (m, a)) for p, m, a in seen.asks]), ("report", list(seen.sent_reports))):
-        said: dict[Name, set[object]] = defaultdict(set)
+        sent: dict[Name, set[object]] = defaultdict(set)
         for peer, content in left:
-            said[peer].add(content)
-        for peer, contents in said.items():
+            sent[peer].add(content)
+        for peer, contents in sent.items():
             if peer not in seen.liars and len(contents) > 1:
                 yield f"{peer} sent a second {what}"
 
 
-def _answering(seen: Witnessed) -> Iterable[str]:
+def _check_answers(seen: Witnessed) -> Iterable[str]:
     given: dict[tuple[Name, Name], set[tuple[bytes, bytes]]] = defaultdict(set)
     labels: dict[Name, set[int | None]] = defaultdict(set)
     for one in seen.answers:
@@ -220,31 +222,31 @@ def _answering(seen: Witnessed) -> Iterable[str]:
     for peer, different in labels.items():
         if len(different) > 1:
             yield f"{peer} gave different labels"
-    for fact in _honest(seen, Held):
-        if fact.at > seen.exchange_of(fact.peer)[1] + 1e-9:
-            yield f"{fact.peer} accepted an answer after the exchange deadline"
+    for event in _honest(seen, Held):
+        if event.at > seen.exchange_of(event.peer)[1] + 1e-9:
+            yield f"{event.peer} accepted an answer after the exchange deadline"
 
 
-def _accepting(seen: Witnessed) -> Iterable[str]:
+def _check_accepted_reports(seen: Witnessed) -> Iterable[str]:
     receipts, sent = set(seen.receipts), set(seen.sent_reports)
     counts: dict[Name, int] = defaultdict(int)
-    for fact in seen.facts:
-        if isinstance(fact, Accepted):
-            counts[fact.peer] += 1
-            roster = seen.rosters.get(fact.cluster)
-            if roster is None or fact.peer not in roster.members:
-                yield f"a report of {fact.peer} was accepted, but it is not in the roster"
-            if not seen.rules.closing - 1e-9 <= fact.at <= seen.rules.end + 1e-9:
-                yield f"a report of {fact.peer} was accepted outside the report phase"
+    for event in seen.facts:
+        if isinstance(event, Accepted):
+            counts[event.peer] += 1
+            roster = seen.rosters.get(event.cluster)
+            if roster is None or event.peer not in roster.members:
+                yield f"a report of {event.peer} was accepted, but it is not in the roster"
+            if not seen.rules.closing - 1e-9 <= event.at <= seen.rules.end + 1e-9:
+                yield f"a report of {event.peer} was accepted outside the report phase"
     for peer, times in counts.items():
         if times > 1:
             yield f"a report of {peer} was counted {times} times"
-    for fact in _honest(seen, Ended):
-        assert isinstance(fact, Ended)
-        if fact.outcome is Outcome.REPORTED and not any(peer == fact.peer for peer, _ in receipts & sent):
-            yield f"{fact.peer} ended as reported without a receipt for its report"
-        if fact.peer in counts and fact.reason not in AFTER_ACCEPTANCE:
-            yield f"{fact.peer} ended as {fact.outcome} ({fact.reason}), but its report was accepted"
+    for event in _honest(seen, Ended):
+        assert isinstance(event, Ended)
+        if event.outcome is Outcome.REPORTED and not any(peer == event.peer for peer, _ in receipts & sent):
+            yield f"{event.peer} ended as reported without a receipt for its report"
+        if event.peer in counts and event.reason not in AFTER_ACCEPTANCE:
+            yield f"{event.peer} ended as {event.outcome} ({event.reason}), but its report was accepted"
     if not seen.honest_learner:
         return
     digests: dict[Name, set[bytes]] = defaultdict(set)
@@ -257,11 +259,11 @@ def _accepting(seen: Witnessed) -> Iterable[str]:
             yield f"{peer} got receipts for two reports"
 
 
-def _closing(seen: Witnessed) -> Iterable[str]:
-    ready = {fact.peer: fact for fact in seen.facts if isinstance(fact, Ready)}
-    tallies = {fact.peer: fact for fact in seen.facts if isinstance(fact, Tallied)}
-    mates = {fact.peer: fact.mate for fact in seen.facts if isinstance(fact, Asked)}
-    reported = {fact.peer for fact in _honest(seen, Reported)} | {peer for peer, _ in seen.sent_reports}
+def _check_tallies(seen: Witnessed) -> Iterable[str]:
+    ready = {event.peer: event for event in seen.facts if isinstance(event, Ready)}
+    tallies = {event.peer: event for event in seen.facts if isinstance(event, Tallied)}
+    mates = {event.peer: event.mate for event in seen.facts if isinstance(event, Asked)}
+    reported = {event.peer for event in _honest(seen, Reported)} | {peer for peer, _ in seen.sent_reports}
     for peer in reported - seen.liars:
         roster, tally = seen.commitments.get(peer), tallies.get(peer)
         if roster is None or tally is None:
@@ -279,13 +281,13 @@ def _closing(seen: Witnessed) -> Iterable[str]:
                 yield f"{peer} counted a ready record of {other} that {other} never sent"
 
 
-def _being_there(seen: Witnessed) -> Iterable[str]:
+def _check_readiness(seen: Witnessed) -> Iterable[str]:
     """Yields peers that say they could answer all requests, although they were stopped while others sent them."""
-    for fact in _honest(seen, Ready):
-        all_asked, exchange = seen.exchange_of(fact.peer)
-        for since, until in seen.held_up.get(fact.peer, ()):
+    for event in _honest(seen, Ready):
+        all_asked, exchange = seen.exchange_of(event.peer)
+        for since, until in seen.held_up.get(event.peer, ()):
             if since < all_asked - 1e-9 and until > exchange + 1e-9:
-                yield f"{fact.peer} was stopped while others sent requests, but says that it could answer"
+                yield f"{event.peer} was stopped while others sent requests, but says that it could answer"
 
 
 def _names(bits: bytes, roster: RosterSeen) -> set[Name]:
@@ -293,7 +295,7 @@ def _names(bits: bytes, roster: RosterSeen) -> set[Name]:
     return {member for place, member in enumerate(roster.members) if number >> place & 1}
 
 
-def _guaranteeing(seen: Witnessed) -> Iterable[str]:
+def _check_rosters(seen: Witnessed) -> Iterable[str]:
     rules = seen.rules
     for peer, roster in seen.commitments.items():
         if peer in seen.liars:
@@ -308,16 +310,16 @@ def _guaranteeing(seen: Witnessed) -> Iterable[str]:
             yield f"{peer} accepted a roster with another guarantee than its size gives"
         if not seen.known.get(peer, frozenset()) - seen.liars <= set(roster.members):
             yield f"{peer} accepted a roster that leaves out members that it knew"
-    for fact in seen.facts:
-        accepted = seen.commitments.get(fact.peer)
-        if fact.peer in seen.liars:
+    for event in seen.facts:
+        accepted = seen.commitments.get(event.peer)
+        if event.peer in seen.liars:
             continue
-        if isinstance(fact, Committed) and (accepted is None or fact.size != len(accepted.members)):
-            yield f"{fact.peer} recorded another size than that of its roster"
-        if isinstance(fact, Flipped) and (accepted is None or fact.flip_probability != accepted.flip_probability):
-            yield f"{fact.peer} flipped with another probability than that of its roster"
-        if isinstance(fact, Signed) and seen.honest_learner:
-            signed = seen.rosters[fact.cluster]
-            claimed_by = (fact.size, fact.flip_probability, fact.delta, fact.holding_minimum)
+        if isinstance(event, Committed) and (accepted is None or event.size != len(accepted.members)):
+            yield f"{event.peer} recorded another size than that of its roster"
+        if isinstance(event, Flipped) and (accepted is None or event.flip_probability != accepted.flip_probability):
+            yield f"{event.peer} flipped with another probability than that of its roster"
+        if isinstance(event, Signed) and seen.honest_learner:
+            signed = seen.rosters[event.cluster]
+            claimed_by = (event.size, event.flip_probability, event.delta, event.holding_minimum)
             if claimed_by != (len(signed.members), signed.flip_probability, signed.delta, signed.holding_minimum):
-                yield f"the guarantee stated for cluster {fact.cluster} is not that of its roster"
+                yield f"the guarantee stated for cluster {event.cluster} is not that of its roster"

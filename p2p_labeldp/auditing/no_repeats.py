@@ -23,23 +23,23 @@ def violations(
         reports: The label in each peer's report that the learner has at the end.
         liars: Malicious peers. The learner accepts at most one report of each, with any content.
     """
-    mates, flips, places, ends, labels = (_Once() for _ in range(5))
+    mates, flips, places, ends, labels = (_DistinctValues() for _ in range(5))
     answered: set[Name] = set()
-    for fact in facts:
-        if fact.peer in liars and not isinstance(fact, Accepted):
+    for event in facts:
+        if event.peer in liars and not isinstance(event, Accepted):
             continue
-        match fact:
+        match event:
             case Asked():
-                mates.add(fact.peer, fact.mate)
+                mates.add(event.peer, event.mate)
             case Answered():
-                answered.add(fact.peer)
+                answered.add(event.peer)
             case Flipped():
-                flips.add(fact.peer, (fact.label_id, fact.flip_probability, fact.flipped_label))
-                places.add(fact.peer, (fact.label_id, fact.round_id, fact.roster))
+                flips.add(event.peer, (event.label_id, event.flip_probability, event.flipped_label))
+                places.add(event.peer, (event.label_id, event.round_id, event.roster))
             case Ended():
-                ends.add(fact.peer, (fact.outcome, fact.reason))
+                ends.add(event.peer, (event.outcome, event.reason))
             case Accepted():
-                labels.add(fact.peer, fact.label)
+                labels.add(event.peer, event.label)
             case _:
                 pass
     found = [
@@ -58,34 +58,36 @@ def violations(
         ),
     ]
     for peer, label in reports.items():
-        mate = mates.get(peer)
-        if peer in liars or mate in liars:
+        selected = mates.get(peer)
+        if peer in liars or selected in liars:
             continue
-        if mate is None:
+        if selected is None:
             found.append(f"{peer} reported without having sent a request")
-        elif flips.get(mate) is None or flips.get(mate)[2] != label:
-            found.append(f"{peer} reported another label than {mate}, its selected member, released")
+        elif flips.get(selected) is None or flips.get(selected)[2] != label:
+            found.append(f"{peer} reported another label than {selected}, its selected member, released")
     return sorted(found)
 
 
-class _Once:
+class _DistinctValues:
     """The distinct values that each peer recorded for one kind of event."""
 
     def __init__(self) -> None:
-        self._said: dict[Name, dict[Hashable, None]] = defaultdict(dict)
+        self._values: dict[Name, dict[Hashable, None]] = defaultdict(dict)
 
     def add(self, peer: Name, what: Hashable) -> None:
-        self._said[peer][what] = None
+        self._values[peer][what] = None
 
     @property
     def names(self) -> set[Name]:
-        return set(self._said)
+        return set(self._values)
 
     def get(self, peer: Name) -> Any:
-        return next(iter(self._said[peer]), None) if peer in self._said else None
+        return next(iter(self._values[peer]), None) if peer in self._values else None
 
     def items(self) -> list[tuple[Name, Any]]:
-        return [(peer, next(iter(said))) for peer, said in self._said.items()]
+        return [(peer, next(iter(values))) for peer, values in self._values.items()]
 
     def twice(self, what: str) -> list[str]:
-        return [f"{peer} {what}: {', '.join(map(str, said))}" for peer, said in self._said.items() if len(said) > 1]
+        return [
+            f"{peer} {what}: {', '.join(map(str, values))}" for peer, values in self._values.items() if len(values) > 1
+        ]

@@ -158,11 +158,11 @@ def fit(samples: Sequence[Sample]) -> float:
         below.append(np.where(beyond < 0.5, 1.0 - beyond, cumulated[t]))
         hits.append(np.cumsum(sample.counts)[t])
     events = np.array(thresholds).T
-    chances, seen = np.array(below).T, np.array(hits).sum(axis=0)
+    probabilities, seen = np.array(below).T, np.array(hits).sum(axis=0)
     # Small clusters have few values, so several quantiles can be the same event. Count it once.
     _, first = np.unique(events, axis=0, return_index=True)
-    first = first[(chances[first] < 1.0).any(axis=1)]
-    return bonferroni(poisson_binomial(int(seen[i]), trials, chances[i]) for i in first)
+    first = first[(probabilities[first] < 1.0).any(axis=1)]
+    return bonferroni(poisson_binomial(int(seen[i]), trials, probabilities[i]) for i in first)
 
 
 def _minimum(function: Callable[[float], float], low: float, high: float) -> float:

@@ -118,9 +118,9 @@ def choices_given(events: Bools, mates: Array, cluster_size: int) -> float:
     """
     blocks = min(BLOCKS, cluster_size)
     of_position = np.arange(cluster_size) * blocks // cluster_size
-    law = np.bincount(of_position, minlength=blocks) / cluster_size
+    distribution = np.bincount(of_position, minlength=blocks) / cluster_size
     counts = np.bincount(of_position[mates[events & (mates >= 0)]], minlength=blocks)
-    return p_values.multinomial(counts, law)
+    return p_values.multinomial(counts, distribution)
 
 
 def _affordable(rows: int, columns: int) -> tuple[int, int]:

@@ -69,18 +69,20 @@ def rounds_of_facts(
 class _Run:
     """Content of one run's events, by name."""
 
-    def __init__(self, facts: Iterable[Event], clusters: Mapping[Name, int] | None, labels: Mapping[Name, int]) -> None:
+    def __init__(
+        self, events: Iterable[Event], clusters: Mapping[Name, int] | None, labels: Mapping[Name, int]
+    ) -> None:
         self.labels = labels
         self.mates: dict[Name, Name] = {}
         self.reports: dict[Name, int] = {}
         cluster: dict[Name, int] = {}
-        for fact in facts:
-            if isinstance(fact, Asked):
-                self.mates.setdefault(fact.peer, fact.mate)
-            elif isinstance(fact, Accepted):
-                self.reports.setdefault(fact.peer, fact.label)
-            if isinstance(fact, Joined | Committed | Accepted):
-                cluster[fact.peer] = fact.cluster
+        for event in events:
+            if isinstance(event, Asked):
+                self.mates.setdefault(event.peer, event.mate)
+            elif isinstance(event, Accepted):
+                self.reports.setdefault(event.peer, event.label)
+            if isinstance(event, Joined | Committed | Accepted):
+                cluster[event.peer] = event.cluster
         if clusters is None:
             _spread(cluster, self.mates)
         else:
@@ -93,10 +95,12 @@ class _Run:
         """Returns the position of the selected member of ``name`` in the roster."""
         if name not in self.mates:
             return UNSEEN
-        mate = self.mates[name]
-        if mate not in positions:
-            raise ConfigurationError(f"{name} requested the label of {mate}, who is not in its cluster", field="facts")
-        return positions[mate]
+        selected = self.mates[name]
+        if selected not in positions:
+            raise ConfigurationError(
+                f"{name} requested the label of {selected}, who is not in its cluster", field="facts"
+            )
+        return positions[selected]
 
 
 def _spread(cluster: dict[Name, int], mates: Mapping[Name, Name]) -> None:
@@ -104,11 +108,11 @@ def _spread(cluster: dict[Name, int], mates: Mapping[Name, Name]) -> None:
     before = -1
     while len(cluster) != before:
         before = len(cluster)
-        for peer, mate in mates.items():
+        for peer, selected in mates.items():
             if peer in cluster:
-                cluster.setdefault(mate, cluster[peer])
-            elif mate in cluster:
-                cluster[peer] = cluster[mate]
+                cluster.setdefault(selected, cluster[peer])
+            elif selected in cluster:
+                cluster[peer] = cluster[selected]
 
 
 def _order(name: Name) -> tuple[int, str]:

@@ -120,8 +120,8 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         at = np.minimum(np.searchsorted(self.classes_, noisy, sorter=order), len(order) - 1)
         indices = order[at]
         if not (self.classes_[indices] == noisy).all():
-            strange = noisy[self.classes_[indices] != noisy][0]
-            raise ValueError(f"label {strange!r} is none of the classes {list(self.classes_)}")
+            unknown = noisy[self.classes_[indices] != noisy][0]
+            raise ValueError(f"label {unknown!r} is none of the classes {list(self.classes_)}")
         return indices
 
     def _minimise(self, features: npt.NDArray[Any], targets: npt.NDArray[np.float64]) -> Self:

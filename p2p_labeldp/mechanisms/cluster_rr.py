@@ -109,16 +109,16 @@ class ClusterRR:
             noise_share: e1/epsilon, above 0 and below 1.
             correction: beta.
         """
-        level = just_below(check_level(epsilon))
+        target = just_below(check_level(epsilon))
         check_number(noise_share, "noise_share", above=0, below=1)
         tau = floor_of(floor, check_classes(num_classes))
         single = num_classes == 2
-        scale = discrete_laplace.scale_up((1 if single else 2) / (noise_share * level))
+        scale = discrete_laplace.scale_up((1 if single else 2) / (noise_share * target))
         return cls(
             num_classes=num_classes,
             noise_scale=scale,
             floor=tau,
-            redraw_probability=redraw_for((1.0 - noise_share) * level, float(tau)),
+            redraw_probability=redraw_for((1.0 - noise_share) * target, float(tau)),
             correction=correction,
             single_count=single,
         )

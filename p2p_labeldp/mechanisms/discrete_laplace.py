@@ -54,10 +54,10 @@ def draw(scale: Fraction, rng: random.Random) -> int:
     width, step = scale.numerator, scale.denominator
     while True:
         remainder = rng.randrange(width)
-        if not _exponential_coin(remainder, width, rng):
+        if not _bernoulli_exp(remainder, width, rng):
             continue
         runs = 0
-        while _exponential_coin(1, 1, rng):
+        while _bernoulli_exp(1, 1, rng):
             runs += 1
         size = (remainder + width * runs) // step
         negative = rng.getrandbits(1)
@@ -77,7 +77,7 @@ def variance(scale: Fraction) -> float:
     return 0.5 / math.sinh(rate / 2.0) ** 2 if rate < 1400 else 0.0
 
 
-def _exponential_coin(numerator: int, denominator: int, rng: random.Random) -> bool:
+def _bernoulli_exp(numerator: int, denominator: int, rng: random.Random) -> bool:
     """Returns True with probability e^-x, x = numerator/denominator <= 1.
 
     Events of probability x/1, x/2, ... are drawn until one fails. The result is True if its number is odd.

@@ -53,8 +53,8 @@ class UniformRR:
     @classmethod
     def calibrated(cls, *, num_classes: int, epsilon: float) -> UniformRR:
         """Returns the mechanism with the smallest lambda whose epsilon is at most ``epsilon`` (1e-6 to 700)."""
-        level = just_below(check_level(epsilon))
-        return cls(num_classes=num_classes, redraw_probability=redraw_for(level, 1 / check_classes(num_classes)))
+        target = just_below(check_level(epsilon))
+        return cls(num_classes=num_classes, redraw_probability=redraw_for(target, 1 / check_classes(num_classes)))
 
     @property
     def epsilon(self) -> float:

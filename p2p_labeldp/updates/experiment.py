@@ -43,7 +43,7 @@ from p2p_labeldp.updates.engines.masked import MaskedRun
 from p2p_labeldp.updates.mechanisms.masked_average import MaskedAverage
 from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
 from p2p_labeldp.updates.mechanisms.separated import Separated
-from p2p_labeldp.updates.models import regression as models
+from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.regression import Model, Vector
 from p2p_labeldp.updates.protocol.manifest import LARGEST_PARAMETER, MAX_DIMENSION
 from p2p_labeldp.updates.result import Accuracy, FederatedResult
@@ -94,9 +94,9 @@ class Prepared:
                 f"up to {self.shrunk_share:.3g} of the reports are clipped, which biases averages; updates.projection"
                 f" {safe_projection(self.mechanism):.6g} clips none"
             )
-        budget, level = self.config.updates.budget, self.mechanism.epsilon
-        if PeerLedger(epsilon=level, budget=budget).spent_up:
-            found.append(f"updates.budget {budget:g} is below the {level:g} of one report, so no peer reports")
+        budget, epsilon = self.config.updates.budget, self.mechanism.epsilon
+        if PeerLedger(epsilon=epsilon, budget=budget).spent_up:
+            found.append(f"updates.budget {budget:g} is below the {epsilon:g} of one report, so no peer reports")
         if self.noise.reduced:
             found.append(
                 f"sigma {self.noise.sigma:.4g} is below the {self.noise.honest_sigma:.4g} that a central epsilon of"
@@ -223,7 +223,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
 
 def _model(name: str, *, features: int, classes: int) -> Model:
     with renaming_field({"model": "updates.model"}):
-        return models.build(name, features=features, classes=classes)
+        return regression.build(name, features=features, classes=classes)
 
 
 def _noise(planned: Rounds, chosen: Updates) -> SideBySide:
@@ -240,7 +240,7 @@ def _public_scale(held_out: npt.NDArray[np.float64]) -> tuple[Vector, Vector]:
     return held_out.mean(axis=0), np.where(scale > 0, scale, 1.0)
 
 
-def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _fact: None) -> Trained:
+def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event: None) -> Trained:
     """Runs the rounds.
 
     Args:
@@ -256,10 +256,10 @@ def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _fact:
     if prepared.engine == "population":
         return population.play(prepared.study)
     if prepared.engine == "virtual":
-        played = virtual.play(prepared.study)
-        for fact in played.facts:
-            on_fact(fact)
-        return played
+        result = virtual.play(prepared.study)
+        for event in result.facts:
+            on_fact(event)
+        return result
     from p2p_labeldp.updates.engines import launcher
 
     return launcher.play(prepared.study, on_fact=on_fact)

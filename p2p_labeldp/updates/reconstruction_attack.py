@@ -28,7 +28,7 @@ from typing import Protocol
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.auditing import ranges as checked
+from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE, clopper_pearson_low
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
@@ -81,7 +81,7 @@ class Attack:
     def success_lower(self, confidence: float = CONFIDENCE) -> float:
         """Returns a lower bound on the adversary's true probability of success, which holds with probability
         ``confidence``."""
-        alpha = 1.0 - checked.confidence(confidence)
+        alpha = 1.0 - ranges.confidence(confidence)
         return float(clopper_pearson_low(self.breaches, self.trials, alpha))
 
 
@@ -100,7 +100,7 @@ def attack_direction(
     Raises:
         ConfigurationError: A number is out of range.
     """
-    checked.real("alpha", alpha, "above 0, finite", least=math.nextafter(0.0, 1.0), most=math.inf)
+    ranges.real("alpha", alpha, "above 0, finite", least=math.nextafter(0.0, 1.0), most=math.inf)
     _check_counts(trials, participations)
     breaches = 0
     for n in _blocks(trials, mechanism.dimension):
@@ -108,14 +108,14 @@ def attack_direction(
         releases = sum(mechanism.privatise_many(truth, rng) for _ in range(participations))
         distance = np.linalg.norm(_normalised(np.asarray(releases)) - truth, axis=1)  # guesses have length 1
         breaches += int(np.count_nonzero(distance <= alpha))
-    chance = None
+    probability = None
     if isinstance(mechanism, PrivUnit2) and participations == 1:
-        chance = posterior_chance(mechanism, alpha)
-    share = breaches / trials if chance is None else chance
+        probability = posterior_chance(mechanism, alpha)
+    share = breaches / trials if probability is None else probability
     return Attack(
         trials=trials,
         breaches=breaches,
-        posterior=chance,
+        posterior=probability,
         standard_error=math.sqrt(max(0.0, share * (1.0 - share)) / trials),
     )
 
@@ -166,8 +166,8 @@ def attack_dictionary(
         ConfigurationError: A number is out of range. In particular, there are more than ``MAX_SETS`` sets.
     """
     words = mechanism.dimension
-    checked.whole("members", members, least=0, most=words)
-    checked.whole("wrong", wrong, least=0)
+    ranges.whole("members", members, least=0, most=words)
+    ranges.whole("wrong", wrong, least=0)
     _check_counts(trials, participations)
     count = math.comb(words, members)
     if count > MAX_SETS:
@@ -187,20 +187,20 @@ def attack_dictionary(
             log_posterior += mechanism.log_density(mechanism.privatise_many(points[truth], rng), points)
         posterior = np.exp(log_posterior - log_posterior.max(axis=1, keepdims=True))
         posterior /= posterior.sum(axis=1, keepdims=True)
-        chances = posterior @ near
-        guess = chances.argmax(axis=1)
-        chance = np.minimum(chances[np.arange(n), guess], 1.0)
+        probabilities = posterior @ near
+        guess = probabilities.argmax(axis=1)
+        probability = np.minimum(probabilities[np.arange(n), guess], 1.0)
         breaches += int(near[guess, truth].sum())
-        expected += float(chance.sum())
-        variance += float((chance * (1.0 - chance)).sum())
+        expected += float(probability.sum())
+        variance += float((probability * (1.0 - probability)).sum())
     return Attack(
         trials=trials, breaches=breaches, posterior=expected / trials, standard_error=math.sqrt(variance) / trials
     )
 
 
 def _check_counts(trials: int, participations: int) -> None:
-    checked.whole("trials", trials, least=1)
-    checked.whole("participations", participations, least=1)
+    ranges.whole("trials", trials, least=1)
+    ranges.whole("participations", participations, least=1)
 
 
 def _blocks(trials: int, width: int) -> Iterator[int]:

@@ -110,8 +110,8 @@ def test_the_bound_is_inverted_from_few_evaluations(monkeypatch, colluders, flip
     monkeypatch.setattr(coalition, "EXACT_WORK", 0)
     group = Coalition(cluster_size=60, colluders=colluders, flip_probability=flip_probability)
     calls = []
-    inverted = coalition.exact.loss_at_delta
-    monkeypatch.setattr(coalition.exact, "loss_at_delta", lambda *given: calls.append(given) or inverted(*given))
+    inverted = coalition.exact_loss.loss_at_delta
+    monkeypatch.setattr(coalition.exact_loss, "loss_at_delta", lambda *given: calls.append(given) or inverted(*given))
     for delta in (0.5 * group.hit, group.hit * (1 - flip_probability) + 1 / 3600):
         found = coalition.epsilon(group, delta)
         assert coalition.delta(group, found) <= delta * (1 + 1e-9)

@@ -139,10 +139,10 @@ def test_cells_and_the_shuffles_divergence_in_place_of_laws_only_raise_the_bound
         with monkeypatch.context() as coarser:
             coarser.setattr(class_rosters, name, value)
             class_rosters._grid.cache_clear()
-            class_rosters._told.cache_clear()
+            class_rosters._bit_sums.cache_clear()
             coarse = ClassRoster(150, 143, 0, 3).delta(0.3, 0.3)
         class_rosters._grid.cache_clear()
-        class_rosters._told.cache_clear()
+        class_rosters._bit_sums.cache_clear()
         assert fine * (1 - 1e-9) <= coarse < 20 * fine
         assert coarse != fine
 

@@ -188,7 +188,7 @@ def test_a_peer_that_privatises_a_round_twice_is_found(monkeypatch):
 
 def test_a_learner_that_shows_a_model_before_it_is_on_disk_is_found(monkeypatch):
     """Another control."""
-    monkeypatch.setattr(averaging.Aggregator, "_keep", lambda _self, _now: None)
+    monkeypatch.setattr(averaging.Aggregator, "_save_checkpoint", lambda _self, _now: None)
     with pytest.raises(AssertionError):
         run_state_machine_as_test(AveragerUnderAnyInput, settings=SETTINGS)
 

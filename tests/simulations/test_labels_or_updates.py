@@ -11,7 +11,7 @@ import labels_or_updates_contest as contest
 import labels_or_updates_pipelines as pipelines
 from frame import RESULTS, read_rows, read_table
 from labels_or_updates_contest import EPSILONS, MATES, METHODS, OWN, TRUSTED, UPDATES, Row
-from labels_or_updates_people import SLOPE, World, bayes_accuracy, coins, exact_accuracy
+from labels_or_updates_people import SLOPE, World, bayes_accuracy, exact_accuracy, generator
 from labels_or_updates_pipelines import BINARY, PLANS
 from p2p_labeldp.learning import erm
 
@@ -149,7 +149,7 @@ def test_lead_of_updates_on_breast_cancer_comes_from_the_fit(table):
     cell = ("breast-cancer", 398, 30)
 
     def one_step(people):
-        flips = coins(people, 1).random(len(people.y)) < 1 / (1 + np.exp(0.25))
+        flips = generator(people, 1).random(len(people.y)) < 1 / (1 + np.exp(0.25))
         mean = ((people.y ^ flips) - 0.5) @ np.c_[people.x, np.ones(len(people.y))]
         return people.accuracy(mean[:-1], float(mean[-1]))
 

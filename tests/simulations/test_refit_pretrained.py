@@ -14,7 +14,7 @@ import refit_table
 import refit_words
 from frame import RESULTS, Study, read_rows, read_table
 from last_layer import LastLayer
-from network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Data, played
+from network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Data, run_curve
 from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
 from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.updates.models.networks import MNIST
@@ -160,7 +160,7 @@ class TestLastLayer:
             PLAN, network=layer, population=4000, cohort=1000.0, rounds=6, rate=4.0, noise_length=4.0, every=6
         )
         curve = Curve(noise=HONEST, epsilon=16.0, mode="exact", rounds=6)
-        first, last = played(plan, curve, data)
+        first, last = run_curve(plan, curve, data)
         assert last.central_epsilon <= 1.9
         assert last.sigma == last.honest_sigma > 0
         assert layer.measure(first.parameters, data.test, data.test_labels)[0] < 0.5

@@ -57,16 +57,18 @@ def window(n: int, low_mean: float, high_mean: float, variance: float, tail: flo
 def pmf(n: int, probability: float, low: int, high: int, log_scale: float = 0.0) -> Floats:
     """Returns e^log_scale P(Bin(n, probability) = i) for i = low .. high, shape (high - low + 1,)."""
     counts = np.arange(low, high + 1)
-    law: Floats
+    distribution: Floats
     if n == 0 or probability in (0.0, 1.0):
-        law = np.where(counts == (n if probability else 0), math.exp(log_scale), 0.0)
+        distribution = np.where(counts == (n if probability else 0), math.exp(log_scale), 0.0)
     elif n <= TABLE:
         logs = log_factorials(n)
         exponent = logs[n] - logs[counts] - logs[n - counts]
-        law = np.exp(exponent + counts * math.log(probability) + (n - counts) * math.log1p(-probability) + log_scale)
+        distribution = np.exp(
+            exponent + counts * math.log(probability) + (n - counts) * math.log1p(-probability) + log_scale
+        )
     else:
-        law = np.exp(log_pmf(n, probability, counts) + log_scale)
-    return law
+        distribution = np.exp(log_pmf(n, probability, counts) + log_scale)
+    return distribution
 
 
 def log_pmf(n: int, probability: float | Floats, counts: int | npt.NDArray[np.int64]) -> Floats:
@@ -82,8 +84,8 @@ def log_pmf(n: int, probability: float | Floats, counts: int | npt.NDArray[np.in
     error = _stirling_error(n) - _stirling_error(hits) - _stirling_error(misses)
     spread = 0.5 * np.log(n / (2 * math.pi * np.maximum(hits * misses, 1)))
     constant = np.where((hits > 0) & (misses > 0), spread + error, 0.0)
-    law: Floats = constant - _deviance(hits, n * q) - _deviance(misses, n * (1 - q))
-    return law
+    distribution: Floats = constant - _deviance(hits, n * q) - _deviance(misses, n * (1 - q))
+    return distribution
 
 
 def _deviance(x: Floats, mean: Floats) -> Floats:
@@ -129,5 +131,5 @@ def pmf_by_share(n: int, pool: int, shares: tuple[int, int], counts: tuple[int, 
     exponent = np.multiply.outer(log_hit, t.astype(np.float64))
     exponent += np.multiply.outer(log_miss, (n - t).astype(np.float64))
     exponent += logs[n] - logs[t] - logs[n - t] + log_scale
-    law: Floats = np.exp(exponent)
-    return law
+    distribution: Floats = np.exp(exponent)
+    return distribution

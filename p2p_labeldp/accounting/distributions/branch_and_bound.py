@@ -107,8 +107,8 @@ def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
     the expected upper end most. Splitting continues while that mean falls by a larger factor than the number of cells
     grows.
     """
-    law = pmf(width, truthful, 0, most)
-    below = np.concatenate(([0.0], np.cumsum(law)))
+    distribution = pmf(width, truthful, 0, most)
+    below = np.concatenate(([0.0], np.cumsum(distribution)))
     ends = [most]
     mean = float(most)
     while len(ends) < min(MAX_CELLS, most + 1):
@@ -124,7 +124,9 @@ def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
         mean = lowered
         ends = sorted([*ends, best])
     starts = [0, *(end + 1 for end in ends[:-1])]
-    return [(end, float(law[start : end + 1].sum()) * (1 + 1e-9)) for start, end in zip(starts, ends, strict=True)]
+    return [
+        (end, float(distribution[start : end + 1].sum()) * (1 + 1e-9)) for start, end in zip(starts, ends, strict=True)
+    ]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

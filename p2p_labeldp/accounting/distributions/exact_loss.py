@@ -13,9 +13,7 @@ from functools import lru_cache
 
 import numpy as np
 
-from p2p_labeldp.accounting.distributions import branch_and_bound as scan
-from p2p_labeldp.accounting.distributions import fair_bits
-from p2p_labeldp.accounting.distributions import reported_ones as tables
+from p2p_labeldp.accounting.distributions import branch_and_bound, fair_bits, reported_ones
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, log_pmf
 from p2p_labeldp.accounting.distributions.branch_and_bound import TIE, Cluster
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
@@ -95,7 +93,7 @@ def is_exact(cluster: Cluster) -> bool:
 def _budget(cluster: Cluster) -> int:
     """Returns the number of distributions that branch and bound evaluates before it returns the best bound so far."""
     variance = (cluster.reports or cluster.pool) * cluster.flip_probability * (1 - cluster.flip_probability)
-    return int(min(scan.BUDGET, VARIANCES / max(variance, 1.0)))
+    return int(min(branch_and_bound.BUDGET, VARIANCES / max(variance, 1.0)))
 
 
 @lru_cache(maxsize=1024)
@@ -111,11 +109,11 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
     first, last, value = 0, p - 1, 0.0
     if local > 0:
         if _by_tables(cluster):
-            by_count = np.concatenate([tables.deltas(rows, f, epsilon) for rows in _rows(cluster)])
+            by_count = np.concatenate([reported_ones.deltas(rows, f, epsilon) for rows in _rows(cluster)])
             first, last, value = _attained(by_count * math.exp(-2 * LOG_SCALE))
         elif (tail := _tail_for_epsilon(cluster, epsilon)) > LEAST_TAIL or epsilon < _largest_log_ratio(cluster):
             coarse = tail if tail == LEAST_TAIL else 1e4 * tail
-            worst = scan.worst_count(
+            worst = branch_and_bound.worst_count(
                 p,
                 lambda low, high, fine, _: _block_delta(
                     cluster, low, high, epsilon, tail if low == high else coarse, fine
@@ -141,7 +139,7 @@ def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
     if delta == 0:
         first, last, value = p - 1, p - 1, _largest_log_ratio(cluster)  # attained at T = 0; see ``cluster``
     elif _by_tables(cluster):
-        by_count = np.concatenate([tables.exponentials(rows, f, delta) for rows in _rows(cluster)])
+        by_count = np.concatenate([reported_ones.exponentials(rows, f, delta) for rows in _rows(cluster)])
         first, last, value = _attained(np.log(np.maximum(by_count, 1.0)))
     elif f < 0.5:
         tail = max(delta * 1e-12, LEAST_TAIL)
@@ -149,7 +147,7 @@ def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
             first, last, value = p - 1, p - 1, _largest_log_ratio(cluster)  # covers any delta
         else:
             coarse = max(delta * COARSE, tail)
-            worst = scan.worst_count(
+            worst = branch_and_bound.worst_count(
                 p,
                 lambda low, high, fine, floor: _block_epsilon(
                     cluster, low, high, delta, tail if low == high else coarse, fine, floor
@@ -170,9 +168,9 @@ def _by_tables(cluster: Cluster) -> bool:
     return cluster.pool * entries <= TABLE_WORK or (cluster.pool <= 200 and entries <= TABLE_ENTRIES)
 
 
-def _rows(cluster: Cluster) -> Iterator[tables.Rows]:
+def _rows(cluster: Cluster) -> Iterator[reported_ones.Rows]:
     pool = Pool(cluster.pool, cluster.flip_probability, 0.0, LOG_SCALE)
-    return tables.permuted(pool) if cluster.reports is None else tables.resampled(pool, cluster.reports)
+    return reported_ones.permuted(pool) if cluster.reports is None else reported_ones.resampled(pool, cluster.reports)
 
 
 def _attained(by_count: Floats) -> tuple[int, int, float]:
@@ -195,9 +193,9 @@ def _block_epsilon(
     """Returns a bound on eps(delta) for a block, and the number of distributions evaluated."""
     if fine and floor > 0:
         block = cluster.cells(low, high, tail)
-        return scan.epsilon_of_cells(block, delta, tail, floor), len(block.cells)
+        return branch_and_bound.epsilon_of_cells(block, delta, tail, floor), len(block.cells)
     mixture, exceeded = cluster.block(low, high, tail)
-    return scan.epsilon_of(mixture, delta - exceeded, tail), 1
+    return branch_and_bound.epsilon_of(mixture, delta - exceeded, tail), 1
 
 
 def _block_delta(
@@ -206,10 +204,12 @@ def _block_delta(
     """Returns a bound on delta(eps) for a block, and the number of distributions evaluated."""
     if fine:
         block = cluster.cells(low, high, tail)
-        deltas = [probability * scan.delta_of(mixture, epsilon, tail) for probability, mixture in block.cells]
+        deltas = [
+            probability * branch_and_bound.delta_of(mixture, epsilon, tail) for probability, mixture in block.cells
+        ]
         return sum(deltas) + block.exceeded, len(deltas)
     mixture, exceeded = cluster.block(low, high, tail)
-    return scan.delta_of(mixture, epsilon, tail) + exceeded, 1
+    return branch_and_bound.delta_of(mixture, epsilon, tail) + exceeded, 1
 
 
 def _tail_for_epsilon(cluster: Cluster, epsilon: float) -> float:
@@ -232,9 +232,9 @@ def _largest_log_ratio(cluster: Cluster) -> float:
     if f == 0 or p == 1 or cluster.reports is None:  # a permutation can show that all flipped labels are zero
         return local_epsilon(f)
     m = np.arange(p)
-    log_law = log_pmf(p - 1, f, m)[::-1]  # indexed by the number of flipped labels that are one
-    zero = _log_sum(log_law + cluster.reports * np.log1p(-m / p))
-    one = _log_sum(log_law[:-1] + cluster.reports * np.log1p(-(m[:-1] + 1) / p))
+    log_probabilities = log_pmf(p - 1, f, m)[::-1]  # indexed by the number of flipped labels that are one
+    zero = _log_sum(log_probabilities + cluster.reports * np.log1p(-m / p))
+    one = _log_sum(log_probabilities[:-1] + cluster.reports * np.log1p(-(m[:-1] + 1) / p))
     return math.log1p((1 - 2 * f) * -math.expm1(one - zero) / (f + (1 - f) * math.exp(one - zero)))
 
 

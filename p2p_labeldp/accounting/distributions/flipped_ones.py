@@ -37,15 +37,15 @@ def laws_within(others: int, flip_probability: float) -> Floats:
 
     Entry [k, j] is the probability of j flipped ones given k true ones, for k, j = 0 .. others.
     """
-    law = np.ones((1, 1))
+    distribution = np.ones((1, 1))
     for n in range(others):
         longer = np.zeros((n + 2, n + 2))
-        longer[:-1, :-1] = law * (1 - flip_probability)
-        longer[:-1, 1:] += law * flip_probability
+        longer[:-1, :-1] = distribution * (1 - flip_probability)
+        longer[:-1, 1:] += distribution * flip_probability
         longer[-1] = longer[0, ::-1]  # all ones: all zeros, relabelled
-        law = longer
-    law.flags.writeable = False
-    return law
+        distribution = longer
+    distribution.flags.writeable = False
+    return distribution
 
 
 class Pool:
@@ -64,7 +64,7 @@ class Pool:
         self.tail = tail
         self.log_scale = log_scale
         self.omitted = 4 * tail  # two binomials, two sides each
-        self._laws: dict[int, Floats] = {}
+        self._distributions: dict[int, Floats] = {}
 
     def chunks(self) -> Iterator[Chunk]:
         """Yields chunks that cover the label counts 0 .. p - 1, in order."""
@@ -75,9 +75,9 @@ class Pool:
 
     def laws(self, chunk: Chunk) -> Floats:
         """Returns P(m flipped ones | k true ones) for a chunk: rows k = first .. last, columns m = low .. high."""
-        if chunk.first not in self._laws:
-            self._laws[chunk.first] = self._convolve(chunk)
-        return self._laws[chunk.first]
+        if chunk.first not in self._distributions:
+            self._distributions[chunk.first] = self._convolve(chunk)
+        return self._distributions[chunk.first]
 
     def _flips(self, first: int, last: int) -> tuple[tuple[int, int], tuple[int, int]]:
         """Windows of the number of flips among the common ones and among the common zeros."""

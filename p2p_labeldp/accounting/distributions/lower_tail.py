@@ -50,17 +50,17 @@ class Mixture:
         Entry i is 2^450 P(M = first + i). A mass of at most 6 ``tail`` is truncated.
         """
         f = self.flip_probability
-        flipped = self._told(self.ones, f, tail, LOG_SCALE)  # count flips: 1 - f would round a tiny f away
-        risen, fair = self._told(self.zeros, f, tail), self._told(self.uniform, 0.5, tail)
+        flipped = self._binomial_window(self.ones, f, tail, LOG_SCALE)  # count flips: 1 - f would round a tiny f away
+        risen, fair = self._binomial_window(self.zeros, f, tail), self._binomial_window(self.uniform, 0.5, tail)
         low = self.ones - (flipped[0] + flipped[1].size - 1) + risen[0] + fair[0]
-        law = np.convolve(np.convolve(flipped[1][::-1], risen[1]), fair[1])
-        return low, law
+        distribution = np.convolve(np.convolve(flipped[1][::-1], risen[1]), fair[1])
+        return low, distribution
 
     @staticmethod
-    def _told(people: int, probability: float, tail: float, log_scale: float = 0.0) -> tuple[int, Floats]:
-        mean = people * probability
-        first, last = window(people, mean, mean, mean * (1 - probability), tail)
-        return first, pmf(people, probability, first, last, log_scale)
+    def _binomial_window(members: int, probability: float, tail: float, log_scale: float = 0.0) -> tuple[int, Floats]:
+        mean = members * probability
+        first, last = window(members, mean, mean, mean * (1 - probability), tail)
+        return first, pmf(members, probability, first, last, log_scale)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -83,15 +83,15 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
         mixture: The pool and its number of reports.
         tail: Mass that may be cut on one side of one window; nothing is cut for 0.
     """
-    low, law = mixture.others(tail)
+    low, distribution = mixture.others(tail)
     if mixture.reports is None:
-        zero = np.concatenate((law, [0.0])) * math.exp(LOG_SCALE)
+        zero = np.concatenate((distribution, [0.0])) * math.exp(LOG_SCALE)
         yield TailBlock(zero=zero, one=np.roll(zero, 1), omitted=6 * tail)
         return
     r, pool = mixture.reports, mixture.pool
-    share = np.arange(low, low + law.size + 1) / pool  # of ones, for M and for M + 1
-    weights = np.zeros((2, law.size + 1))
-    weights[0, :-1] = weights[1, 1:] = law
+    share = np.arange(low, low + distribution.size + 1) / pool  # of ones, for M and for M + 1
+    weights = np.zeros((2, distribution.size + 1))
+    weights[0, :-1] = weights[1, 1:] = distribution
     # If the share of ones is 0 or 1, T is a point mass at 0 or r. These two cases are handled separately.
     inner = (share > 0) & (share < 1)
     odds = np.where(inner, share, 0.0) / np.where(inner, 1 - share, 1.0)
@@ -116,10 +116,10 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
             ratio = ratio * ratio
         counts = np.arange(start, stop - 1, dtype=np.float64)
         scalars = np.concatenate(([1.0], np.cumprod((r - counts) / ((counts + 1) * centre))))
-        laws = (weights[:, kept] @ powers.T) * scalars
+        distributions = (weights[:, kept] @ powers.T) * scalars
         if stop == r + 1:
-            laws[:, -1] += weights @ np.where(share >= 1, math.exp(LOG_SCALE), 0.0)
-        yield TailBlock(zero=laws[0], one=laws[1], omitted=omitted)
+            distributions[:, -1] += weights @ np.where(share >= 1, math.exp(LOG_SCALE), 0.0)
+        yield TailBlock(zero=distributions[0], one=distributions[1], omitted=omitted)
         start, at_start = stop, at_stop
 
 
@@ -144,11 +144,11 @@ def _kept(
 
 def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], count: int) -> Floats:
     """Returns 2^450 P(Bin(r, share) = count) for count < r or shares below 1."""
-    law = np.zeros(share.size)
-    law[inner] = np.exp(log_pmf(reports, share[inner], count) + LOG_SCALE)
+    distribution = np.zeros(share.size)
+    distribution[inner] = np.exp(log_pmf(reports, share[inner], count) + LOG_SCALE)
     if count == 0:
-        law[share == 0] = math.exp(LOG_SCALE)
-    return law
+        distribution[share == 0] = math.exp(LOG_SCALE)
+    return distribution
 
 
 def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, float]:
@@ -159,10 +159,10 @@ def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, fl
     if tail <= 0:
         return 0, 0.0
     scale = math.exp(-LOG_SCALE)
-    law, q = weights[0, :-1] * scale, share[:-1]
-    mass = float(law.sum())
-    mean = float(law @ q) / mass
-    variance = r * mean * (1 - mean) + r * r * max(0.0, float(law @ (q - mean) ** 2) / mass)
+    distribution, q = weights[0, :-1] * scale, share[:-1]
+    mass = float(distribution.sum())
+    mean = float(distribution @ q) / mass
+    variance = r * mean * (1 - mean) + r * r * max(0.0, float(distribution @ (q - mean) ** 2) / mass)
     width = half_width(variance, tail)
     for stretch in (0.75, 0.85, 1.0, 1.2, 1.5, 2.0, 3.0):
         count = math.floor(r * mean - stretch * width)
@@ -171,9 +171,9 @@ def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, fl
         with np.errstate(divide="ignore"):
             rho = count * (1 - q) / ((r - count + 1) * q)
         close = rho >= 0.99
-        bound = float(law[close].sum())
+        bound = float(distribution[close].sum())
         far = ~close & (q < 1)
-        bound += float(law[far] @ (np.exp(log_pmf(r, q[far], count)) / (1 - rho[far])))
+        bound += float(distribution[far] @ (np.exp(log_pmf(r, q[far], count)) / (1 - rho[far])))
         if bound <= 10 * tail:
             return count + 1, bound
     return 0, 0.0
@@ -198,7 +198,7 @@ def _last_count(mixture: Mixture) -> int:
     """Returns a count that T exceeds with probability at most ``TAIL``, given that M is within its window."""
     if mixture.reports is None:
         return mixture.pool
-    low, law = mixture.others(TAIL)
-    share = min(1.0, (low + law.size) / mixture.pool)  # largest share of ones, including the victim
+    low, distribution = mixture.others(TAIL)
+    share = min(1.0, (low + distribution.size) / mixture.pool)  # largest share of ones, including the victim
     mean = mixture.reports * share
     return math.ceil(mean + half_width(mean * (1 - share), TAIL))

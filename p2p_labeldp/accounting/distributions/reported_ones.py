@@ -47,11 +47,11 @@ def permuted(pool: Pool) -> Iterator[Rows]:
     """Yields the tables for a shuffle, which reports every flipped label once: T = m."""
     for chunk in pool.chunks():
         others = pool.laws(chunk) * math.exp(LOG_SCALE)
-        nobody = np.zeros((others.shape[0], 1))
+        padding = np.zeros((others.shape[0], 1))
         yield Rows(
             first=chunk.first,
-            zero=np.concatenate((others, nobody), axis=1),
-            one=np.concatenate((nobody, others), axis=1),
+            zero=np.concatenate((others, padding), axis=1),
+            one=np.concatenate((padding, others), axis=1),
         )
 
 

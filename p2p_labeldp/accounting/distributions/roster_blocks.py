@@ -219,10 +219,10 @@ def _weights(size: Ints, holding: Ints, low: Ints, last: Ints, nodes: Ints) -> F
     share = (low / size)[:, None]
     with np.errstate(divide="ignore", invalid="ignore"):
         missed = np.where(rest > 0, rest * np.log1p(-share), 0.0)
-    law = np.exp(logs[size][:, None] - logs[n] - logs[rest] + n * np.log(share) + missed)
-    law[beyond] = 0.0
-    above = np.zeros((len(size), law.shape[1] + 1))  # P(N > start + column)
-    above[:, :-1] = law[:, ::-1].cumsum(axis=1)[:, ::-1]
+    distribution = np.exp(logs[size][:, None] - logs[n] - logs[rest] + n * np.log(share) + missed)
+    distribution[beyond] = 0.0
+    above = np.zeros((len(size), distribution.shape[1] + 1))  # P(N > start + column)
+    above[:, :-1] = distribution[:, ::-1].cumsum(axis=1)[:, ::-1]
     over = np.take_along_axis(above, nodes - start[:, None], axis=1)
     mass = np.empty(nodes.shape)
     mass[:, 0] = 1 - over[:, 0]
@@ -272,20 +272,20 @@ def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Flo
         outside = count > last[:, None]  # a row must not depend on the others
         count = np.minimum(count, members[:, None])
         rest = members[:, None] - count
-        law = logs[members][:, None] - logs[count] - logs[rest] + count * np.log(flip)[:, None]
-        law = np.exp(law + rest * np.log1p(-flip)[:, None])
-        law[outside] = 0.0
-        return first, law
+        distribution = logs[members][:, None] - logs[count] - logs[rest] + count * np.log(flip)[:, None]
+        distribution = np.exp(distribution + rest * np.log1p(-flip)[:, None])
+        distribution[outside] = 0.0
+        return first, distribution
 
-    start, law = flipped(low - 1 - unlike)
+    start, distribution = flipped(low - 1 - unlike)
     if not unlike.any():
-        return start, law
+        return start, distribution
     lost, zeros = flipped(unlike)  # of those with label one, these are reported as zeros
     width = zeros.shape[1]
-    summed = np.zeros((len(low), law.shape[1] + width - 1))
+    summed = np.zeros((len(low), distribution.shape[1] + width - 1))
     for column in range(width):
         place = width - 1 - column
-        summed[:, place : place + law.shape[1]] += zeros[:, column, None] * law
+        summed[:, place : place + distribution.shape[1]] += zeros[:, column, None] * distribution
     return start + unlike - lost - (width - 1), summed
 
 
@@ -301,26 +301,26 @@ def _divergences(
     """
     e = math.exp(epsilon)
     keep, lose = (1 - flip - e * flip)[:, None], (e * (1 - flip) - flip)[:, None]
-    start, law = _ones(low, unlike, np.maximum(flip, 1e-300), cut)
+    start, distribution = _ones(low, unlike, np.maximum(flip, 1e-300), cut)
     # Ones among all flipped labels, the victim's included. A share of 1 has no odds: then all N reports are ones.
-    ones = start[:, None] + np.arange(law.shape[1] + 1)
+    ones = start[:, None] + np.arange(distribution.shape[1] + 1)
     usable = (ones >= 0) & (ones < low[:, None])
     share = np.where(usable, ones, 0) / low[:, None]
-    middle = np.clip(((law * ones[:, :-1]).sum(axis=1) + 0.5) / low, 0.25 / low, 1 - 0.25 / low)
+    middle = np.clip(((distribution * ones[:, :-1]).sum(axis=1) + 0.5) / low, 0.25 / low, 1 - 0.25 / low)
     # P(T = t | share) = P(T = t | middle) (miss/middle's)^N (odds/middle's)^t: no factor overflows
     log_miss = np.where(usable, np.log1p(-share), -np.inf) - np.log1p(-middle)[:, None]
     with np.errstate(divide="ignore"):
         log_odds = np.maximum(np.log(share) - np.log1p(-share), -1e290)
     log_odds -= (np.log(middle) - np.log1p(-middle))[:, None]
-    first, last = _window_of_reports(low, law, ones, middle, reports, cut)
+    first, last = _window_of_reports(low, distribution, ones, middle, reports, cut)
     count = int((last - first).max()) + 1
     powers = _powers(log_odds, first, count)
     missed = np.exp(np.minimum(reports[:, :, None] * log_miss[:, None, :], 600.0))
     t = first[:, None, None] + np.arange(count)
     at_middle = _binomial(reports[:, :, None], t, middle[:, None, None]) * (t <= last[:, None, None])
-    zero = (law[:, None] * missed[:, :, :-1]) @ powers[:, :-1] * at_middle
-    one = (law[:, None] * missed[:, :, 1:]) @ powers[:, 1:] * at_middle
-    all_ones = (law * (ones[:, 1:] == low[:, None])).sum(axis=1)
+    zero = (distribution[:, None] * missed[:, :, :-1]) @ powers[:, :-1] * at_middle
+    one = (distribution[:, None] * missed[:, :, 1:]) @ powers[:, 1:] * at_middle
+    all_ones = (distribution * (ones[:, 1:] == low[:, None])).sum(axis=1)
     one += all_ones[:, None, None] * (t == reports[:, :, None])
     keep = np.maximum(keep, 0.0)
     rest_of_zeros = np.maximum(keep[..., None] * zero - lose[..., None] * one, 0.0).sum(axis=-1)
@@ -332,11 +332,11 @@ def _divergences(
 
 
 def _window_of_reports(
-    low: Ints, law: Floats, ones: Ints, middle: Floats, reports: Ints, cut: Floats
+    low: Ints, distribution: Floats, ones: Ints, middle: Floats, reports: Ints, cut: Floats
 ) -> tuple[Ints, Ints]:
     """Returns the first and last number of reported ones that is evaluated."""
     least, most = reports.min(axis=1), reports.max(axis=1)
-    spread = (law * (ones[:, :-1] + 0.5 - (low * middle)[:, None]) ** 2).sum(axis=1) / low**2
+    spread = (distribution * (ones[:, :-1] + 0.5 - (low * middle)[:, None]) ** 2).sum(axis=1) / low**2
     width = _half_widths(most**2 * spread + most * middle * (1 - middle), cut)
     first = np.maximum(0, np.floor(least * middle).astype(np.int64) - width)
     last = np.minimum(most, np.ceil(most * middle).astype(np.int64) + width)
@@ -361,5 +361,5 @@ def _binomial(trials: Ints, count: Ints, probability: Floats) -> Floats:
     logs = log_factorials(int(trials.max()))
     k = np.minimum(count, trials)
     rest = trials - k
-    law = logs[trials] - logs[k] - logs[rest] + k * np.log(probability) + rest * np.log1p(-probability)
-    return np.where(count <= trials, np.exp(law), 0.0)
+    distribution = logs[trials] - logs[k] - logs[rest] + k * np.log(probability) + rest * np.log1p(-probability)
+    return np.where(count <= trials, np.exp(distribution), 0.0)

@@ -119,8 +119,8 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
     def describe(self) -> str:
         """Returns a short text with the cluster sizes and the number of rounds."""
         sizes = sorted({members.size for members in self.clusters})
-        said = f"{sizes[0]}" if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
-        return f"labels, clusters of {said}" + (f", {self.rounds} rounds with the same flips" * (self.rounds > 1))
+        size_text = f"{sizes[0]}" if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
+        return f"labels, clusters of {size_text}" + (f", {self.rounds} rounds with the same flips" * (self.rounds > 1))
 
     def _keeps_target(self, view: str, delta: float) -> bool:
         """Returns whether the planned epsilon holds at ``delta``. This is faster than computing epsilon."""
@@ -171,10 +171,10 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             return loss_at_epsilon(_binary(rest), epsilon).delta
         if colluders:
             return coalition.delta(self._coalition(members, colluders), epsilon)
-        everybody = self._classes(members, members.size, self._reports(members))
+        cluster = self._classes(members, members.size, self._reports(members))
         if self.num_classes > 2:
-            return multiclass.delta(everybody, epsilon)
-        return loss_at_epsilon(_binary(everybody), epsilon).delta
+            return multiclass.delta(cluster, epsilon)
+        return loss_at_epsilon(_binary(cluster), epsilon).delta
 
     def _profile(self, members: Members, colluders: int | None) -> Floats:
         """Returns the delta at each of ``EPSILONS``."""

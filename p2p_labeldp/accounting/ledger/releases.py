@@ -110,12 +110,12 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         if self.with_members is not None:
             check_target(self.with_members, "with_members")
 
-    def _level(self, view: str) -> float:
+    def _epsilon_each(self, view: str) -> float:
         return self.level if self.with_members is None or view == LEARNER else self.with_members
 
     def epsilon(self, view: str, delta: float) -> float:
         """Returns ``level`` for one release, and otherwise the epsilon of ``times`` composed randomized responses."""
-        total = self.times * self._level(view)
+        total = self.times * self._epsilon_each(view)
         if self.times == 1:
             return total
         found = self._responses(view).epsilon(delta)
@@ -123,13 +123,13 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
 
     def delta(self, view: str, epsilon: float) -> float:
         """Returns the delta of ``times`` composed randomized responses."""
-        if epsilon >= self.times * self._level(view):
+        if epsilon >= self.times * self._epsilon_each(view):
             return 0.0
         return self._responses(view).delta(min(epsilon, LARGEST_COMPOSED))
 
     def _responses(self, view: str) -> Pair:
         """Distributions of the number of flips in ``times`` randomized responses, which dominate all such releases."""
-        level = self._level(view)
+        level = self._epsilon_each(view)
         flip = 1 / (1 + math.exp(min(level, 700.0)))
         mean = self.times * flip
         first, last = window(self.times, mean, mean, mean * (1 - flip), TAIL)
@@ -140,9 +140,9 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
 
     def losses(self, view: str) -> PrivacyLossDistribution:
         """Returns the privacy loss distribution of ``times`` composed randomized responses."""
-        if self.times * self._level(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
+        if self.times * self._epsilon_each(view) > LARGEST_COMPOSED:  # a convolution can take gigabytes
             return privacy_profile.losses(privacy_profile.of_pair(self._responses(view)))
-        return privacy_profile.losses(privacy_profile.pure(self._level(view))).self_compose(self.times)
+        return privacy_profile.losses(privacy_profile.pure(self._epsilon_each(view))).self_compose(self.times)
 
     def is_exact(self, view: str) -> bool:
         """Returns True for one randomized response."""

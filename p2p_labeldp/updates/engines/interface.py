@@ -24,7 +24,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Replay, Secret
-from p2p_labeldp.updates.models import regression as models
+from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.local_update import LocalUpdate
 from p2p_labeldp.updates.models.regression import Model
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
@@ -61,7 +61,7 @@ class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
 
     def built(self) -> Model:
         """Model that is trained."""
-        return models.build(self.model, features=len(self.shift), classes=len(self.classes))
+        return regression.build(self.model, features=len(self.shift), classes=len(self.classes))
 
     def manifest(self, *, run_key: bytes, opened: float, nonce: bytes | None = None) -> FederationManifest:
         """Returns the manifest of a run that opens now."""
@@ -81,7 +81,7 @@ def model_of(manifest: FederationManifest) -> Model:
     Raises:
         ConfigurationError: The model is unknown or has another number of parameters.
     """
-    model = models.build(manifest.model, features=len(manifest.shift), classes=len(manifest.classes))
+    model = regression.build(manifest.model, features=len(manifest.shift), classes=len(manifest.classes))
     if model.dimension != manifest.dimension:
         raise ConfigurationError(
             f"{manifest.dimension} given; {manifest.model} has {model.dimension} parameters", field="dimension"

@@ -10,13 +10,13 @@ import time
 
 import msgspec
 
-from p2p_labeldp.engines.processes import loopback_addresses as addresses
+from p2p_labeldp.engines.processes import loopback_addresses
 from p2p_labeldp.engines.processes.supervisor import OnFact, conduct, handed_over
 from p2p_labeldp.updates.engines.interface import Trained, TrainedModel, UpdateStudy, specs_of
 from p2p_labeldp.updates.engines.learner import Order
 
 
-def play(study: UpdateStudy, *, on_fact: OnFact = lambda _fact: None) -> Trained:
+def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Trained:
     """Runs all rounds with real processes.
 
     Args:
@@ -27,10 +27,10 @@ def play(study: UpdateStudy, *, on_fact: OnFact = lambda _fact: None) -> Trained
         TransportError: The learner or the zygote did not start, or crashed.
     """
     order = msgspec.msgpack.encode(Order(terms=study.terms, seed=study.seed))
-    heard = conduct(
+    output = conduct(
         learner="updates.engines.learner",
         zygote="updates.engines.zygote",
-        block=addresses.claim(1),
+        block=loopback_addresses.claim(1),
         peers=len(study),
         order=lambda _waited: (order, None),  # the learner decides how long rounds take
         specs=lambda where: specs_of(study, learner=where),
@@ -38,9 +38,9 @@ def play(study: UpdateStudy, *, on_fact: OnFact = lambda _fact: None) -> Trained
         on_fact=on_fact,
     )
     return Trained(
-        model=handed_over(heard.handed_over, TrainedModel),
-        facts=heard.facts,
-        messages=heard.messages,
-        bytes=heard.bytes,
-        seconds=time.monotonic() - heard.opened,
+        model=handed_over(output.handed_over, TrainedModel),
+        facts=output.facts,
+        messages=output.messages,
+        bytes=output.bytes,
+        seconds=time.monotonic() - output.opened,
     )

@@ -25,12 +25,12 @@ import msgspec
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.processes import parent_death as lifeline
+from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.engines.processes.event_pipe import EventPipe
 from p2p_labeldp.engines.processes.learner import MANY
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError
 from p2p_labeldp.events import Event, Exchanged, Traffic
-from p2p_labeldp.network import event_loop as loops
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.learner import MAX_CONNECTIONS, TOTAL_RATE
@@ -39,8 +39,8 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
 from p2p_labeldp.randomness import Replay, RoundRandomness
 from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, FederationTerms, TrainedModel, model_of, trained
-from p2p_labeldp.updates.protocol import manifest as federation
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
+from p2p_labeldp.updates.protocol.manifest import open_federation, open_round, sign_manifest
 
 LINGER_SECONDS = 0.5  # so that the last replies are sent
 
@@ -79,8 +79,8 @@ async def serve(
         ConfigurationError: The saved run has other parameters, or its state is damaged.
     """
     log = [] if store is None else store.facts()
-    averager, elapsed = _averager(terms, keys=keys, coins=coins, log=log, store=store)
-    host.start(averager, elapsed=elapsed)
+    aggregator, elapsed = _aggregator(terms, keys=keys, coins=coins, log=log, store=store)
+    host.start(aggregator, elapsed=elapsed)
     waits = [asyncio.ensure_future(host.finished()), asyncio.ensure_future(stopped.wait())]
     await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
     for wait in waits:
@@ -90,10 +90,10 @@ async def serve(
     if not stopped.is_set():
         await asyncio.sleep(LINGER_SECONDS)
     host.stop()
-    return trained(averager)
+    return trained(aggregator)
 
 
-def _averager(
+def _aggregator(
     terms: FederationTerms, *, keys: Keys, coins: RoundRandomness, log: list[Event], store: Sink | None
 ) -> tuple[Aggregator, float]:
     """Returns the state machine of a new run or of the saved one, and the seconds since it was opened."""
@@ -102,18 +102,18 @@ def _averager(
         log = []
         secret = os.urandom(SEED_BYTES)
         manifest = terms.manifest(run_key=Keys(secret).sealing_public, opened=time.time())
-        envelope = federation.sign_manifest(manifest, keys)
+        envelope = sign_manifest(manifest, keys)
         if store is not None:
             store(RunOpened(peer="learner", manifest=envelope, run_secret=secret))
-    closed = any(isinstance(fact, RunClosed) for fact in log)  # the run's key is then erased
+    closed = any(isinstance(event, RunClosed) for event in log)  # the run's key is then erased
     try:
-        opened = federation.open_federation(envelope, keys=keys, learner=keys.peer_id)
+        opened = open_federation(envelope, keys=keys, learner=keys.peer_id)
         if not closed and Keys(secret).sealing_public != opened.manifest.run_key:
             raise MalformedMessage("the saved key belongs to another run")
-        for fact in log:
-            if isinstance(fact, Checkpoint):
-                current = federation.open_round(fact.opening, of=opened, keys=keys)
-                if current.number != len(fact.cohorts):
+        for event in log:
+            if isinstance(event, Checkpoint):
+                current = open_round(event.opening, of=opened, keys=keys)
+                if current.number != len(event.cohorts):
                     raise MalformedMessage("the saved cohorts belong to another round")
     except ProtocolError as exc:  # the saved state differs from what was written
         raise ConfigurationError(
@@ -127,7 +127,7 @@ def _averager(
             "the state file holds a run with other parameters; use that run's configuration or another state file",
             field="--state",
         )
-    averager = Aggregator(
+    aggregator = Aggregator(
         envelope=envelope,
         opened=opened,
         initial=model_of(manifest).initial(PUBLIC_SEED),
@@ -136,17 +136,17 @@ def _averager(
         randomness=coins,
         log=log,
     )
-    return averager, max(time.time() - manifest.opened, 0.0, *(fact.at for fact in log))
+    return aggregator, max(time.time() - manifest.opened, 0.0, *(event.at for event in log))
 
 
 def _opened(log: list[Event]) -> tuple[bytes, bytes | None]:
     """Returns from the log the secret of the run's key, which is erased when the run is over, and the manifest."""
-    for fact in log:
-        if isinstance(fact, RunClosed):
-            return bytes(SEED_BYTES), fact.manifest
-    for fact in log:
-        if isinstance(fact, RunOpened):
-            return fact.run_secret, fact.manifest
+    for event in log:
+        if isinstance(event, RunClosed):
+            return bytes(SEED_BYTES), event.manifest
+    for event in log:
+        if isinstance(event, RunOpened):
+            return event.run_secret, event.manifest
     return b"", None
 
 
@@ -170,9 +170,9 @@ async def run(
     async with HttpClient() as client:
         store: Store | None = None
 
-        def keep(fact: Event) -> None:
+        def keep(event: Event) -> None:
             if store is not None:
-                store(fact)
+                store(event)
 
         host = Host(
             key=keys.signing_key,
@@ -184,11 +184,11 @@ async def run(
         )
         try:
             port = await host.listen(*place)
-            told = await order(Address(keys.peer_id, place[0], port))
-            if told.state is not None:
-                store = Store(Path(told.state), peer_id=keys.peer_id.hex())
-            coins = randomness.secure() if told.seed is None else Replay(told.seed, 0)
-            model = await serve(told.terms, keys=keys, coins=coins, host=host, stopped=stopped, store=store)
+            given = await order(Address(keys.peer_id, place[0], port))
+            if given.state is not None:
+                store = Store(Path(given.state), peer_id=keys.peer_id.hex())
+            choices = randomness.secure() if given.seed is None else Replay(given.seed, 0)
+            model = await serve(given.terms, keys=keys, coins=choices, host=host, stopped=stopped, store=store)
         finally:
             await host.close()
             if store is not None:
@@ -201,14 +201,14 @@ async def run(
 def main() -> int:
     """Entry point of the learner process in a local run."""
     parent, facts_fd, host, port = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], int(sys.argv[4])
-    lifeline.tie(parent)
-    lifeline.raise_descriptor_limit()
+    parent_death.tie(parent)
+    parent_death.raise_descriptor_limit()
     secret = bytes.fromhex(sys.argv[5]) if len(sys.argv) > 5 else randomness.secure().identity()
     pipe = EventPipe(facts_fd)
 
-    def sink(fact: Event) -> None:
-        if not isinstance(fact, Exchanged):
-            pipe(fact)
+    def sink(event: Event) -> None:
+        if not isinstance(event, Exchanged):
+            pipe(event)
 
     async def ordered(address: Address) -> Order:
         sys.stdout.buffer.write(str(address).encode() + b"\n")
@@ -221,7 +221,7 @@ def main() -> int:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
         return await run(ordered, keys=Keys(secret), place=(host, port), sink=sink, stopped=stopped)
 
-    sys.stdout.buffer.write(msgspec.msgpack.encode(loops.run(play(), parties=MANY)))
+    sys.stdout.buffer.write(msgspec.msgpack.encode(event_loop.run(play(), parties=MANY)))
     sys.stdout.buffer.flush()
     return 0
 

@@ -56,13 +56,13 @@ class MaskedRun:
         for address, peer in peers.items():
             network.add(peer, address)
         network.add(learner, LEARNER)
-        told = 0
+        forwarded = 0
         while (due := learner.wake_at()) is not None:
             network.run(until=due)
-            for fact in network.facts[told:]:
-                on_fact(fact)
-            told = len(network.facts)
-        complete = sum(isinstance(fact, Averaged) for fact in network.facts) == self._manifest.rounds
+            for event in network.facts[forwarded:]:
+                on_fact(event)
+            forwarded = len(network.facts)
+        complete = sum(isinstance(event, Averaged) for event in network.facts) == self._manifest.rounds
         model = self._trained(learner.parameters, complete=complete)
         return Trained(model=model, facts=network.facts, messages=network.messages, seconds=network.now)
 

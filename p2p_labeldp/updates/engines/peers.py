@@ -31,13 +31,13 @@ async def run_contributors(
         patience: Seconds to wait for the learner to open its run.
     """
 
-    def tell(fact: Event) -> None:
-        if not isinstance(fact, Exchanged):
-            sink(fact)
+    def forward(event: Event) -> None:
+        if not isinstance(event, Exchanged):
+            sink(event)
 
     scout = Scout()
     async with HttpClient() as client:
-        working = asyncio.gather(*(_run(spec, client, tell, scout, patience) for spec in specs))
+        working = asyncio.gather(*(_run(spec, client, forward, scout, patience) for spec in specs))
         stop = asyncio.ensure_future(stopped.wait())
         await asyncio.wait((working, stop), return_when=asyncio.FIRST_COMPLETED)
         for task in (working, stop):

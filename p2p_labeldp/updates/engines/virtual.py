@@ -20,9 +20,8 @@ from p2p_labeldp.updates.engines.interface import (
     specs_of,
     trained,
 )
-from p2p_labeldp.updates.protocol import manifest as federation
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
-from p2p_labeldp.updates.protocol.manifest import OpenedFederation
+from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_federation, sign_manifest
 
 LEARNER = Address(transparent_keys(b"learner").peer_id, "learner", 1)
 
@@ -32,9 +31,9 @@ def cast(study: UpdateStudy) -> tuple[Aggregator, list[tuple[ContributorSpec, Ke
     keys, run_keys = transparent_keys(b"learner"), transparent_keys(b"run")
     nonce = None if study.seed is None else study.seed.to_bytes(16, "big")  # the same seed must give the same manifest
     manifest = study.terms.manifest(run_key=run_keys.sealing_public, opened=0.0, nonce=nonce)
-    envelope = federation.sign_manifest(manifest, keys)
-    opened = federation.open_federation(envelope, keys=keys, learner=keys.peer_id)
-    averager = Aggregator(
+    envelope = sign_manifest(manifest, keys)
+    opened = open_federation(envelope, keys=keys, learner=keys.peer_id)
+    aggregator = Aggregator(
         envelope=envelope,
         opened=opened,
         initial=model_of(manifest).initial(PUBLIC_SEED),
@@ -43,21 +42,21 @@ def cast(study: UpdateStudy) -> tuple[Aggregator, list[tuple[ContributorSpec, Ke
         randomness=randomness.secure() if study.seed is None else Replay(study.seed, 0),
     )
     specs = specs_of(study, learner=LEARNER)
-    return averager, [(spec, transparent_keys(spec.coins().identity())) for spec in specs]
+    return aggregator, [(spec, transparent_keys(spec.coins().identity())) for spec in specs]
 
 
 def play(study: UpdateStudy, *, latency: tuple[float, float] = DEFAULT_LATENCY) -> Trained:
     """Runs all rounds on a network without faults."""
     rng = random.Random(randomness.study_word(study.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
     network = VirtualNetwork(rng=rng, latency=latency)
-    averager, peers = cast(study)
-    network.add(averager, LEARNER)
+    aggregator, peers = cast(study)
+    network.add(aggregator, LEARNER)
     for spec, keys in peers:
-        network.at(joins_at(study.seed, spec.ordinal), partial(join, network, averager.opened, spec, keys))
+        network.at(joins_at(study.seed, spec.ordinal), partial(join, network, aggregator.opened, spec, keys))
     terms = study.terms
     network.run(until=(terms.rounds + 2) * (terms.round_seconds + terms.poll_seconds) + 10.0)
-    over = max(fact.at for fact in network.facts)  # the network's clock runs on to timers that no longer matter
-    return Trained(model=trained(averager), facts=network.facts, messages=network.messages, seconds=over)
+    over = max(event.at for event in network.facts)  # the network's clock runs on to timers that no longer matter
+    return Trained(model=trained(aggregator), facts=network.facts, messages=network.messages, seconds=over)
 
 
 def join(network: VirtualNetwork, opened: OpenedFederation, spec: ContributorSpec, keys: KeyRing) -> None:

@@ -15,7 +15,7 @@ import numpy as np
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.processes.zygote import fork_batches, talk_to_oneself
-from p2p_labeldp.network import event_loop as loops
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.updates.engines import virtual
 from p2p_labeldp.updates.engines.interface import ContributorSpec, FederationTerms, UpdateStudy
@@ -46,7 +46,7 @@ def warm_up() -> None:
     )
     rows, labels = np.zeros((4, 1)), np.zeros(4, np.int64)
     virtual.play(UpdateStudy(terms=terms, features=rows, labels=labels, seed=0))
-    loops.run(talk_to_oneself(Keys(randomness.replay(0, 0).identity())), parties=1)
+    event_loop.run(talk_to_oneself(Keys(randomness.replay(0, 0).identity())), parties=1)
 
 
 def run_batch(data: bytes, sink: Sink) -> None:
@@ -58,7 +58,7 @@ def run_batch(data: bytes, sink: Sink) -> None:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
         await run_contributors(specs, sink, stopped=stopped)
 
-    loops.run(run(), parties=len(specs))
+    event_loop.run(run(), parties=len(specs))
 
 
 if __name__ == "__main__":

@@ -226,7 +226,7 @@ def _calls(network: Network) -> _Calls:
         return x
 
     def loss(layers: list[Any], images: Any, labels: Any) -> Any:
-        chances = jax.nn.log_softmax(logits(layers, images))
-        return -jnp.mean(jnp.take_along_axis(chances, labels[:, None], axis=1))
+        log_probabilities = jax.nn.log_softmax(logits(layers, images))
+        return -jnp.mean(jnp.take_along_axis(log_probabilities, labels[:, None], axis=1))
 
     return _Calls(gradients=jax.jit(jax.vmap(jax.grad(loss), (None, 0, 0))), logits=jax.jit(logits))

@@ -140,12 +140,12 @@ class Aggregator(StateMachine):
             raise LocalProtocolError("start() was called twice; create another Aggregator for another run")
         self._started = True
         self.observe(Opened(peer=self.name, at=now, id=self._keys.peer_id.hex()[:SHORT_ID]))
-        last = next((fact for fact in reversed(self._log) if isinstance(fact, Checkpoint)), None)
-        closed = any(isinstance(fact, RunClosed) for fact in self._log)
+        last = next((event for event in reversed(self._log) if isinstance(event, Checkpoint)), None)
+        closed = any(isinstance(event, RunClosed) for event in self._log)
         self._log = []
         if last is None:
             self._open(now)
-            self._keep(now)
+            self._save_checkpoint(now)
         else:
             current = open_round(last.opening, of=self.opened, keys=self._keys)
             self.parameters, self.number = current.parameters, current.number
@@ -167,9 +167,9 @@ class Aggregator(StateMachine):
             case GetRound(run_id=run_id) if run_id != self.opened.run_id:
                 return Refusal("another_run")
             case GetRound():
-                return self._tell(sender, now)
+                return self._on_get_round(sender, now)
             case Contribute():
-                return self._take(message, sender, now)
+                return self._on_contribute(message, sender, now)
             case _:
                 return Refusal("not_for_a_learner")
 
@@ -193,7 +193,7 @@ class Aggregator(StateMachine):
         self._answers, self._digests = {}, {}
         self.set_alarm("deadline", now + self.opened.manifest.round_seconds)
 
-    def _keep(self, now: float) -> None:
+    def _save_checkpoint(self, now: float) -> None:
         self.persist(
             Checkpoint(
                 peer=self.name,
@@ -204,7 +204,7 @@ class Aggregator(StateMachine):
             )
         )
 
-    def _tell(self, sender: bytes, now: float) -> Message:
+    def _on_get_round(self, sender: bytes, now: float) -> Message:
         if not self._admitted(sender):
             return Refusal("population_complete")
         if self._expected is not None and self._misses.get(sender, 0) < MAX_MISSES:
@@ -222,7 +222,7 @@ class Aggregator(StateMachine):
             self._known.add(sender)
         return sender in self._known
 
-    def _take(self, message: Contribute, sender: bytes, now: float) -> Message:
+    def _on_contribute(self, message: Contribute, sender: bytes, now: float) -> Message:
         digest = hashlib.sha256(message.sealed).digest()
         if not self._admitted(sender):
             return Refusal("population_complete")
@@ -243,7 +243,7 @@ class Aggregator(StateMachine):
         self._answers[sender] = answer
         self._count(answer, message.round_id, sender)
         self._misses.pop(sender, None)
-        if self._everybody_answered():
+        if self._all_answered():
             self._average_round(now)
         return Done()
 
@@ -272,9 +272,9 @@ class Aggregator(StateMachine):
             return
         with contextlib.suppress(RemoteProtocolError):
             if self._count(self._content(message, sender), message.round_id, sender):
-                self._keep(now)
+                self._save_checkpoint(now)
 
-    def _everybody_answered(self) -> bool:
+    def _all_answered(self) -> bool:
         if self._expected is None:
             return len(self._answers) == self.opened.manifest.population
         return self._expected <= self._answers.keys()
@@ -300,7 +300,7 @@ class Aggregator(StateMachine):
         over = Averaged(peer=self.name, at=now, round=self.number, answers=len(self._answers))
         self.number += 1
         self._open(now)
-        self._keep(now)
+        self._save_checkpoint(now)
         self.observe(over)
         if self.complete:
             self._go("last round over")

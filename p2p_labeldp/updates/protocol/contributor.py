@@ -241,9 +241,9 @@ class Contributor(StateMachine):
         if current.number <= self.ledger.last(run_id):
             self._reject(f"a second model for round {current.number}, or a round that was over", now)
             return None
-        level = self.opened.mechanism.epsilon
+        epsilon = self.opened.mechanism.epsilon
         word = self._randomness.sampling_word(round_id=current.round_id, number=current.number)
-        counts = self.opened.manifest.takes_part(word) and self.ledger.affords(self._data_id, level)
+        counts = self.opened.manifest.takes_part(word) and self.ledger.affords(self._data_id, epsilon)
         privatised = self._privatised(current, now)  # always: the duration must not show whether the peer takes part
         entry = ContributedAs(
             peer=self.name,
@@ -252,7 +252,7 @@ class Contributor(StateMachine):
             run_id=run_id,
             round_id=current.round_id,
             data_id=self._data_id,
-            epsilon=level if counts else 0.0,
+            epsilon=epsilon if counts else 0.0,
             box=seal_contribution(
                 privatised if counts else None,
                 ordinal=self._ordinal,

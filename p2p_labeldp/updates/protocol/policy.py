@@ -45,7 +45,7 @@ class UpdatePolicy:
         The data are not used. Epsilon is calculated here and not taken from the manifest.
         """
         manifest = opened.manifest
-        level = opened.mechanism.epsilon
+        epsilon = opened.mechanism.epsilon
         if manifest.study != study:
             kinds = {True: "a local run", False: "a deployment"}
             return f"policy: the run is {kinds[manifest.study]}, this peer belongs to {kinds[study]}"
@@ -55,6 +55,6 @@ class UpdatePolicy:
             return "policy: the run has other classes than this peer"
         if self.features is not None and len(manifest.shift) != self.features:
             return f"policy: {len(manifest.shift)} features instead of {self.features}"
-        if self.epsilon is not None and level > self.epsilon:
-            return f"policy: epsilon {level:g} of a report above {self.epsilon:g}"
+        if self.epsilon is not None and epsilon > self.epsilon:
+            return f"policy: epsilon {epsilon:g} of a report above {self.epsilon:g}"
         return None

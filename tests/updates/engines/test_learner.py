@@ -13,7 +13,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
-from p2p_labeldp.updates.engines.learner import _averager
+from p2p_labeldp.updates.engines.learner import _aggregator
 
 KEYS = Keys(b"\x22" * 32)
 
@@ -26,7 +26,7 @@ def store(tmp_path):
 
 
 def started(store, terms=TERMS):
-    averager, elapsed = _averager(terms, keys=KEYS, coins=randomness.replay(5, 0), log=store.facts(), store=store)
+    averager, elapsed = _aggregator(terms, keys=KEYS, coins=randomness.replay(5, 0), log=store.facts(), store=store)
     averager.start(elapsed)
     for effect in averager.effects():
         store(effect.fact)
@@ -79,7 +79,7 @@ def test_a_damaged_state_is_refused_and_nothing_is_opened(store, fact, damaged):
     ]  # fmt: skip
     for read, refused in ((hurt, True), (log, False)):
         with pytest.raises(ConfigurationError, match=r"^--state: damaged") if refused else contextlib.nullcontext():
-            _averager(TERMS, keys=KEYS, coins=randomness.replay(5, 0), log=read, store=store)
+            _aggregator(TERMS, keys=KEYS, coins=randomness.replay(5, 0), log=read, store=store)
     assert store.facts() == log
 
 
