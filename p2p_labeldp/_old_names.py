@@ -254,6 +254,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "engines.processes.event_pipe": {
         "PATIENT": "engines.processes.event_pipe:DELAYED",
     },
+    "learning.erm": {"majority": "data.datasets.split"},
     "network.http.connection_limit": {
         "Place": "network.http.connection_limit:HostPort",
     },
@@ -342,8 +343,11 @@ RENAMED = {
     "UserTable": "OwnTable",
     "Verification": "Verdict",
     "arrange": "tell",
+    "binomial_distribution": "binomial_law",
     "draw_rare_events": "tosses",
+    "flipped_distribution": "flipped_law",
     "occupancy_distribution": "occupancy_law",
+    "ones_distribution": "ones_law",
     "parse_adversary": "parse_party",
     "renaming_field": "naming",
 }

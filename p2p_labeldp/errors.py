@@ -24,6 +24,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from numbers import Integral
 
 
 class LabelDPError(Exception):
@@ -143,6 +144,7 @@ def check_number(
     """Returns a finite number within the given limits. NaN and bools are refused."""
     if (
         isinstance(value, bool)
+        or not hasattr(value, "__float__")
         or not math.isfinite(value)
         or (least is not None and value < least)
         or (above is not None and value <= above)
@@ -151,14 +153,16 @@ def check_number(
     ):
         limits = {"at least": least, "above": above, "at most": most, "below": below}
         given = [f"{words} {limit:g}" for words, limit in limits.items() if limit is not None]
-        allowed = " and ".join(given) if len(given) == 2 else f"a finite number {given[0]}"
+        kind = "a finite number" if least is None and most is None else "a finite number of"
+        allowed = " and ".join(given) if len(given) == 2 else f"{kind} {given[0]}"
         raise ConfigurationError(f"{value} given; {allowed} is possible", field=field)
     return float(value)
 
 
 def check_integer(value: int, field: str, *, least: int, most: int | None = None) -> int:
     """Returns an integer within the given limits. Bools are refused."""
-    if isinstance(value, bool) or not isinstance(value, int) or value < least or (most is not None and value > most):
+    is_integer = isinstance(value, Integral) and not isinstance(value, bool)
+    if not is_integer or value < least or (most is not None and value > most):
         allowed = f"of at least {least}" if most is None else f"from {least} to {most}"
         raise ConfigurationError(f"{value} given; an integer {allowed} is possible", field=field)
-    return value
+    return int(value)

@@ -22,7 +22,8 @@ Used by ``planning``:
 - ``two_class_rosters`` and ``multiclass_rosters`` decide whether a roster meets an epsilon and a delta
 - ``added_delta`` adds the terms that their formulas omit; ``probes`` derives the term for peers that are cut off
 
-``distributions`` has the distributions of flipped and reported labels, and ``ranges`` checks arguments.
+``distributions`` has the distributions of flipped and reported labels. ``bisection`` inverts delta(epsilon), and
+``ranges`` checks arguments.
 """
 
 from __future__ import annotations

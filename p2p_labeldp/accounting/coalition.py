@@ -34,13 +34,14 @@ from functools import lru_cache
 import numpy as np
 
 from p2p_labeldp.accounting import multiclass
+from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.distributions import exact_loss, reported_ones
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, pmf, pmf_by_share
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool, laws_within
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import check_integer
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 LEAST_WEIGHT = 1e-13  # less likely counts are merged into the next larger count, which has the larger delta
@@ -71,10 +72,7 @@ class Coalition:
 
     def __post_init__(self) -> None:
         check_count(self.cluster_size, "cluster_size")
-        if check_count(self.colluders, "colluders", least=0) >= self.cluster_size:
-            raise ConfigurationError(
-                f"{self.colluders} given; 0 to {self.cluster_size - 1} are possible", field="colluders"
-            )
+        check_integer(self.colluders, "colluders", least=0, most=self.cluster_size - 1)
         object.__setattr__(self, "flip_probability", check_flip(self.flip_probability, self.num_classes))
         check_count(self.rounds, "rounds")
 
@@ -136,16 +134,12 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
         return 0.0
     if target == 0 or local == math.inf:
         return _without_flips(coalition, target) if local == math.inf else local
-    low, high = 0.0, local
-    while high - low > PRECISION * high:
-        middle = (low + high) / 2
-        if coalition.hit * coalition.members(1, 1).local_delta(middle) > target:
-            low = middle  # the first term alone is too large, so skip the sum
-        elif delta(coalition, middle) <= target:
-            high = middle
-        else:
-            low = middle
-    return high
+
+    def holds(point: float) -> bool:
+        first_term = coalition.hit * coalition.members(1, 1).local_delta(point)  # much faster than the whole sum
+        return first_term <= target and delta(coalition, point) <= target
+
+    return smallest(holds, 0.0, local, precision=PRECISION)
 
 
 def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float:
@@ -181,11 +175,7 @@ def _without_flips(coalition: Coalition, target: float) -> float:
     """Returns epsilon for f = 0, or infinity if no eps up to ``MAX_EXPONENT`` meets the target."""
     if target == 0 or delta(coalition, reported_ones.MAX_EXPONENT) > target:
         return math.inf
-    low, high = 0.0, reported_ones.MAX_EXPONENT
-    while high - low > PRECISION * high:
-        middle = (low + high) / 2
-        low, high = (low, middle) if delta(coalition, middle) <= target else (middle, high)
-    return high
+    return smallest(lambda eps: delta(coalition, eps) <= target, 0.0, reported_ones.MAX_EXPONENT, precision=PRECISION)
 
 
 def is_exact(coalition: Coalition) -> bool:

@@ -31,11 +31,12 @@ from functools import lru_cache
 import numpy as np
 
 from p2p_labeldp.accounting import flip_search, pool_search
+from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.five_digits import number, step_of
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip, check_target
 from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS, TwoClassRoster, fit_together
-from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
+from p2p_labeldp.errors import ClusterTooSmall, check_integer, check_number
 from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
 
 MARGIN = 1e-9  # share of delta left unused, so that a peer whose libm differs in the last digit accepts the plan
@@ -79,18 +80,15 @@ def holding_minimum(size: int, tolerated_loss: float) -> int:
     The loss is read as the decimal number that it prints as, so binary rounding cannot change the result.
     """
     check_count(size, "cluster_size")
-    if isinstance(tolerated_loss, bool) or not 0 <= tolerated_loss < 1:
-        raise ConfigurationError(f"{tolerated_loss} given; at least 0 and below 1 is needed", field="tolerated_loss")
+    check_number(tolerated_loss, "tolerated_loss", least=0, below=1)
     return max(1, math.ceil((1 - Fraction(repr(float(tolerated_loss)))) * size))
 
 
 @lru_cache(maxsize=64)
 def _roster(size: int, holding: int, colluders: int = 0, num_classes: int = 2) -> TwoClassRoster | ClassRoster:
     check_count(size, "cluster_size")
-    if check_count(holding, "holding_minimum") > size:
-        raise ConfigurationError(f"{holding} given; 1 to {size} are possible", field="holding_minimum")
-    if check_count(colluders, "colluders", least=0) >= size:
-        raise ConfigurationError(f"{colluders} given; 0 to {size - 1} are possible", field="colluders")
+    check_integer(holding, "holding_minimum", least=1, most=size)
+    check_integer(colluders, "colluders", least=0, most=size - 1)
     if check_classes(num_classes) == 2:
         return TwoClassRoster(size, holding, colluders)
     return ClassRoster(size, holding, colluders, num_classes)
@@ -204,13 +202,7 @@ def roster_epsilon(
             if high > 1024:
                 return math.inf
             low, high = high, 2 * high
-    while high - low > 1e-6 * high:
-        middle = (low + high) / 2
-        if roster.fits(f, middle, target):
-            high = middle
-        else:
-            low = middle
-    return high
+    return smallest(lambda eps: roster.fits(f, eps, target), low, high, precision=1e-6)
 
 
 def plan_roster(size: int, target_epsilon: float, tolerated_loss: float, *, num_classes: int = 2) -> RosterPlan:

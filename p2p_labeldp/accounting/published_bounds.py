@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 
+from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target
 from p2p_labeldp.errors import ConfigurationError
 
@@ -61,10 +62,7 @@ def gaussian_epsilon(*, cluster_size: int, flip_probability: float, delta: float
         high *= 2
     if _gaussian_delta(mu, 0.0) <= target:
         return 0.0
-    while high - low > 1e-12 * high:
-        middle = (low + high) / 2
-        low, high = (middle, high) if _gaussian_delta(mu, middle) > target else (low, middle)
-    return high
+    return smallest(lambda eps: _gaussian_delta(mu, eps) <= target, low, high, precision=1e-12)
 
 
 def _gaussian_delta(mu: float, epsilon: float) -> float:

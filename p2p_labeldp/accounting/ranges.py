@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import math
-from numbers import Integral
-
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 
 LEAST_FLIP = 1e-300
@@ -14,16 +11,12 @@ LEAST_FLIP = 1e-300
 
 def check_count(value: int, field: str, least: int = 1) -> int:
     """Checks for an integer of at least ``least``."""
-    if isinstance(value, bool) or not isinstance(value, Integral) or value < least:
-        raise ConfigurationError(f"{value} given; an integer of at least {least} is needed", field=field)
-    return int(value)
+    return check_integer(value, field, least=least)
 
 
 def check_epsilon(epsilon: float, field: str = "epsilon") -> float:
     """Checks for a finite number of at least 0."""
-    if isinstance(epsilon, bool) or not 0 <= epsilon < math.inf:  # NaN compares false
-        raise ConfigurationError(f"{epsilon} given; a finite number of at least 0 is needed", field=field)
-    return float(epsilon)
+    return check_number(epsilon, field, least=0)
 
 
 def check_target(epsilon: float, field: str = "target_epsilon") -> float:
@@ -35,9 +28,7 @@ def check_target(epsilon: float, field: str = "target_epsilon") -> float:
 
 def check_delta(delta: float, field: str = "delta") -> float:
     """Checks for a number in [0, 1)."""
-    if isinstance(delta, bool) or not 0 <= delta < 1:
-        raise ConfigurationError(f"{delta} given; at least 0 and below 1 is needed", field=field)
-    return float(delta)
+    return check_number(delta, field, least=0, below=1)
 
 
 def check_flip(flip_probability: float, num_classes: int = 2) -> float:

@@ -210,8 +210,6 @@ class _Release:
             num_classes=self.num_classes,
         )
         if delta is None:
-            at = min(group.hit * (1 - self.flip) + roster_delta(self.size), math.nextafter(1.0, 0.0))
-        else:
-            at = delta
+            delta = min(group.hit * (1 - self.flip) + roster_delta(self.size), math.nextafter(1.0, 0.0))
         method = "exact: coalition with query logs" if coalition.is_exact(group) else "bound: coalition with query logs"
-        return Guarantee(view=view, epsilon=coalition.epsilon(group, at), delta=at, method=method)
+        return Guarantee(view=view, epsilon=coalition.epsilon(group, delta), delta=delta, method=method)

@@ -16,6 +16,7 @@ mechanism          interface of users' mechanisms, and a lower bound for any mec
 contract           tests that every mechanism should pass
 invariants         rules that hold after every round, whatever faults occurred
 no_repeats         searches the events of a round for actions that happened twice
+noisy_counts       lower bound on the epsilon of a noisy count
 ranges             checks of numbers given to an audit
 """
 

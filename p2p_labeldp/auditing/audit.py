@@ -17,7 +17,7 @@ from p2p_labeldp.auditing.conformance import Conformance, ConformanceVerdict, co
 from p2p_labeldp.auditing.distinguisher import Direction, TailEvent, best_event
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE, LowerBound, Tally, lower_bound, union_bound_alpha
 from p2p_labeldp.auditing.observations import Array, DrawsOnes, DrawsRounds, OnesSample, Rounds
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 SHOWN_LABELS = 500_000
 """Number of labels in the rounds that are inspected, for example 5,000 rounds of 100 members. These detect a flip
@@ -63,7 +63,7 @@ def default_delta(cluster_size: int) -> float:
     Raises:
         ConfigurationError: s = 1, where 1/s^2 = 1 guarantees nothing.
     """
-    if ranges.whole("cluster_size", cluster_size, least=1) == 1:
+    if check_integer(cluster_size, "cluster_size", least=1) == 1:
         raise ConfigurationError(
             "missing; 1/s^2 would be 1 for a cluster of 1, which guarantees nothing; give a delta in [0, 1)",
             field="delta",
@@ -107,8 +107,8 @@ def audit(
         ConfigurationError: A number is out of range.
     """
     ranges.cluster(cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=2)
-    ranges.whole("ones", ones, least=0, most=cluster_size - 1)
-    ranges.whole("trials", trials, least=2)
+    check_integer(ones, "ones", least=0, most=cluster_size - 1)
+    check_integer(trials, "trials", least=2)
     delta = default_delta(cluster_size) if delta is None else ranges.delta(delta)
     directions = tuple(Direction) if both_directions else (None,)
     events = tuple(
@@ -169,7 +169,7 @@ def audit_of_rounds(
         ConfigurationError: A number is out of range, or one of the two data sets has no complete round.
     """
     size = rounds.cluster_size
-    ranges.whole("ones", ones, least=0, most=size - 1)
+    check_integer(ones, "ones", least=0, most=size - 1)
     delta = default_delta(size) if delta is None else ranges.delta(delta)
     if rounds.labels is None or rounds.reports is None:
         raise ConfigurationError("missing; the bound needs both", field="labels and reports")

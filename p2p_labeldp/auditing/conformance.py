@@ -40,15 +40,14 @@ In the first line the number of labels matters: about 40,000 / f.
 
 from __future__ import annotations
 
-import math
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
-from p2p_labeldp.auditing import hypothesis_tests, p_values, ranges
+from p2p_labeldp.auditing import hypothesis_tests, p_values
 from p2p_labeldp.auditing.observations import OnesSample, Rounds
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 
 SIGNIFICANCE = 1e-9
 """Probability that a correct mechanism fails. A thousand correct runs all pass with probability 1 - 10^-6."""
@@ -119,7 +118,7 @@ def conformance(
     """
     rounds = [part for part in observed if isinstance(part, Rounds)]
     samples = [part for part in observed if isinstance(part, OnesSample)]
-    ranges.real("significance", significance, "(0, 1)", least=math.nextafter(0.0, 1.0), most=math.nextafter(1.0, 0.0))
+    check_number(significance, "significance", above=0, below=1)
     classes = max((part.classes for part in rounds), default=2)
     flips = hypothesis_tests.Flips(flip_probability, {part.cluster_size for part in observed}, classes)
     found = hypothesis_tests.Findings()

@@ -33,6 +33,7 @@ from p2p_labeldp.auditing.conformance import SIGNIFICANCE, Conformance, Conforma
 from p2p_labeldp.auditing.lower_bound import LowerBound
 from p2p_labeldp.auditing.mechanism import Mechanism, ShowsRounds, measured_epsilon
 from p2p_labeldp.auditing.observations import Array
+from p2p_labeldp.errors import check_integer, check_number
 
 Reals = npt.NDArray[np.float64]
 
@@ -77,9 +78,9 @@ def check(
     Raises:
         ConfigurationError: A number is out of range.
     """
-    classes = ranges.whole("classes", mechanism.classes, least=2)
-    ranges.whole("cluster_size", cluster_size, least=1)
-    ranges.whole("rows", rows, least=2)
+    classes = check_integer(mechanism.classes, "classes", least=2)
+    check_integer(cluster_size, "cluster_size", least=1)
+    check_integer(rows, "rows", least=2)
     generator = np.random.default_rng(seed)
     labels = generator.integers(0, classes, size=(rows, cluster_size), dtype=np.int64)
     clauses = {"outputs": _outputs(mechanism, labels, seed)}
@@ -123,7 +124,7 @@ def _claim(mechanism: Mechanism) -> tuple[float, float]:
     """Returns the stated epsilon and delta. Epsilon is infinite if none is stated."""
     epsilon: Any = getattr(mechanism, "epsilon", math.inf)
     if epsilon != math.inf:
-        epsilon = ranges.real("mechanism.epsilon", epsilon, "0 or more", least=0.0, most=math.inf)
+        epsilon = check_number(epsilon, "mechanism.epsilon", least=0)
     return epsilon, ranges.delta(getattr(mechanism, "delta", 0.0))
 
 

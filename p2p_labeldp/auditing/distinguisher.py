@@ -28,6 +28,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.lower_bound import clopper_pearson_high, clopper_pearson_low
+from p2p_labeldp.errors import check_integer
 
 Reals = npt.NDArray[np.float64]
 Counts = npt.NDArray[np.integer[Any]]
@@ -79,7 +80,7 @@ def ones_distribution(
     Raises:
         ConfigurationError: An argument is out of range.
     """
-    reports = cluster_size if reports is None else ranges.whole("reports", reports, least=0)
+    reports = cluster_size if reports is None else check_integer(reports, "reports", least=0)
     flipped = flipped_distribution(
         cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=classes
     )
@@ -169,9 +170,9 @@ def best_event(
     Raises:
         ConfigurationError: An argument is out of range.
     """
-    ranges.whole("trials", trials, least=1)
+    check_integer(trials, "trials", least=1)
     ranges.delta(delta)
-    ranges.whole("ones", ones, least=0, most=cluster_size - 1)
+    check_integer(ones, "ones", least=0, most=cluster_size - 1)
     low, high = (
         ones_distribution(
             cluster_size=cluster_size, ones=k, flip_probability=flip_probability, reports=reports, classes=classes
@@ -211,7 +212,3 @@ def _log_choose(n: int) -> Reals:
 def _normalised(logs: Reals) -> Reals:
     distribution = np.exp(logs)
     return np.asarray(distribution / distribution.sum())
-
-
-binomial_law, flipped_law, ones_law = binomial_distribution, flipped_distribution, ones_distribution
-"""Names of these functions in version 0.1."""

@@ -23,7 +23,7 @@ import numpy.typing as npt
 from scipy import special
 
 from p2p_labeldp.auditing import ranges
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 Reals = npt.NDArray[np.float64]
 
@@ -69,10 +69,10 @@ class Tally:
     trials_neighbour: int
 
     def __post_init__(self) -> None:
-        ranges.whole("trials", self.trials, least=1)
-        ranges.whole("trials_neighbour", self.trials_neighbour, least=1)
-        ranges.whole("hits", self.hits, least=0, most=self.trials)
-        ranges.whole("hits_neighbour", self.hits_neighbour, least=0, most=self.trials_neighbour)
+        check_integer(self.trials, "trials", least=1)
+        check_integer(self.trials_neighbour, "trials_neighbour", least=1)
+        check_integer(self.hits, "hits", least=0, most=self.trials)
+        check_integer(self.hits_neighbour, "hits_neighbour", least=0, most=self.trials_neighbour)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

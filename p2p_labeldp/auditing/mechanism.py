@@ -23,7 +23,7 @@ from p2p_labeldp.auditing.lower_bound import (
     union_bound_alpha,
 )
 from p2p_labeldp.auditing.observations import Array, OnesSample, Rounds
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 CHUNK = 1_000_000  # labels that a mechanism gets at a time: 8 MB
 
@@ -127,10 +127,10 @@ def measured_epsilon(
     Raises:
         ConfigurationError: A number is out of range.
     """
-    ranges.whole("cluster_size", cluster_size, least=1)
-    ranges.whole("trials", trials, least=2)
+    check_integer(cluster_size, "cluster_size", least=1)
+    check_integer(trials, "trials", least=2)
     ranges.delta(delta)
-    classes = ranges.whole("classes", mechanism.classes, least=2)
+    classes = check_integer(mechanism.classes, "classes", least=2)
     surroundings = (0,) if cluster_size == 1 else (0, classes - 1)
     cases = [(a, b, other) for other in surroundings for a in range(classes) for b in range(classes) if a != b]
     alpha = union_bound_alpha(confidence, len(cases))

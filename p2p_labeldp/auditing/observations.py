@@ -13,8 +13,7 @@ from typing import Any, Protocol
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.auditing import ranges
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 Array = npt.NDArray[np.integer[Any]]
 
@@ -49,8 +48,8 @@ class Rounds:
     classes: int = 2
 
     def __post_init__(self) -> None:
-        ranges.whole("clusters", self.clusters, least=1)
-        ranges.whole("classes", self.classes, least=2)
+        check_integer(self.clusters, "clusters", least=1)
+        check_integer(self.classes, "classes", least=2)
         columns = {field.name: getattr(self, field.name) for field in fields(self)[:4]}
         given = {name: array for name, array in columns.items() if array is not None}
         if not given:
@@ -104,8 +103,8 @@ class OnesSample:
     counts: Array
 
     def __post_init__(self) -> None:
-        ranges.whole("cluster_size", self.cluster_size, least=1)
-        ranges.whole("ones", self.ones, least=0, most=self.cluster_size)
+        check_integer(self.cluster_size, "cluster_size", least=1)
+        check_integer(self.ones, "ones", least=0, most=self.cluster_size)
         if self.counts.ndim != 1 or self.counts.dtype.kind not in "iu" or self.counts.size == 0:
             raise ConfigurationError("whole numbers of shape (rounds,) are needed", field="counts")
         if int(self.counts.min()) < 0 or int(self.counts.max()) > self.cluster_size:

@@ -10,6 +10,7 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.learning import erm
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
@@ -55,7 +56,7 @@ def yardsticks(prepared: Prepared) -> tuple[float, float]:
     """Returns the accuracy of training on true labels, and of always predicting the commonest. Neither is private."""
     split = prepared.split
     model = _fitted(prepared, split.train_features, split.train_labels)
-    return measured(prepared, model), erm.majority(split.train_labels, split.test_labels, label_space=split.label_space)
+    return measured(prepared, model), majority(split.train_labels, split.test_labels, label_space=split.label_space)
 
 
 def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, float]) -> Verdict | None:

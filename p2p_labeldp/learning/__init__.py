@@ -3,6 +3,7 @@
 - ``erm``: any scikit-learn classifier on reported labels
 - ``corrected_loss``: loss that corrects for redrawn labels, and its minimiser
 - ``corrected_logistic``: the same as a scikit-learn classifier (importing it imports scikit-learn)
+- ``from_sums``: logistic regression from noisy sums of features, without labels
 - ``dp_sgd``: private training by a curator, with clipped gradients of random batches
 - ``projected_sgd``: private training in one pass over bounded features, for amplification by iteration
 """

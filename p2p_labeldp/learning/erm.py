@@ -17,6 +17,7 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.labels import LabelSpace
+from p2p_labeldp.learning.dp_sgd import check_examples
 from p2p_labeldp.randomness import Stream
 
 Labels = npt.NDArray[np.integer[Any]]
@@ -56,7 +57,7 @@ def fit(
     """
     if model_name not in MODELS:
         raise ConfigurationError(f"{model_name!r} given; one of {', '.join(MODELS)} is allowed", field="learner.model")
-    _check(features, labels, label_space)
+    check_examples(features, labels, len(label_space))
     from sklearn.dummy import DummyClassifier
     from sklearn.pipeline import make_pipeline
     from sklearn.preprocessing import StandardScaler
@@ -100,25 +101,6 @@ def accuracy(model: Any, features: npt.NDArray[np.float64], labels: Labels) -> f
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         return float(np.mean(model.predict(features) == labels))
-
-
-def majority(train_labels: Labels, test_labels: Labels, *, label_space: LabelSpace) -> float:
-    """Returns the accuracy of always predicting the most frequent training label (the first of equally frequent ones).
-
-    This is the baseline: the accuracy of a model that has learned nothing from the features. It uses true labels, so it
-    exists only where these are known.
-    """
-    commonest = np.bincount(train_labels, minlength=len(label_space)).argmax()
-    return float(np.mean(test_labels == commonest))
-
-
-def _check(features: npt.NDArray[np.float64], labels: Labels, label_space: LabelSpace) -> None:
-    if features.ndim != 2 or labels.ndim != 1 or len(features) != len(labels) or not len(labels):
-        raise ConfigurationError(
-            f"shapes {features.shape} and {labels.shape} given; (n, d) and (n,) with n >= 1 are needed", field="labels"
-        )
-    if labels.dtype.kind not in "iu" or labels.min() < 0 or labels.max() >= len(label_space):
-        raise ConfigurationError(f"indices 0 to {len(label_space) - 1} are needed", field="labels")
 
 
 def l2_penalty(c: float) -> dict[str, Any]:

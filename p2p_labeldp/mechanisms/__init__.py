@@ -8,6 +8,7 @@ For all labels at once, with the interface ``LabelMechanism`` in ``interface``:
 - ``uniform_rr``: replaces each label, with some probability, by a uniform draw
 - ``cluster_rr``: redraws labels from the noisy distribution of their cluster (Algorithm 1)
 - ``rr_with_prior``, ``staged_rr``: randomized response among likely labels, and two ways to estimate which are likely
+- ``masked_counts``, ``masked_feature_sums``: noisy sums that peers add up under masks, with ``noise_shares``
 - ``no_privacy``: releases labels unchanged, as a baseline
 
 Parts of several mechanisms:

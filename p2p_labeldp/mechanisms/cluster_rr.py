@@ -70,12 +70,11 @@ class ClusterRR:
         check_classes(self.num_classes)
         discrete_laplace.check_scale(self.noise_scale)
         object.__setattr__(self, "floor", floor_of(self.floor, self.num_classes))
-        if self.floor == 0 and check_redraw(self.redraw_probability) < 1:
+        if check_redraw(self.redraw_probability) < 1 and self.floor == 0:
             raise ConfigurationError(
                 f"0 given; above 0 is possible, or 0 with redraw_probability 1, not {self.redraw_probability}",
                 field="floor",
             )
-        check_redraw(self.redraw_probability)
         if isinstance(self.correction, bool) or not (
             0 <= self.correction <= self.redraw_probability and self.correction < 1
         ):

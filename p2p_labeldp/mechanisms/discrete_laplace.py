@@ -17,7 +17,7 @@ import math
 import random
 from fractions import Fraction
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 
 MAX_SCALE = 10**9
 """Largest noise scale, in counts. It exceeds the size of any cluster."""
@@ -37,10 +37,7 @@ def check_scale(scale: Fraction) -> Fraction:
 def scale_up(scale: float) -> Fraction:
     """Returns the smallest multiple of 2^-40 that is at least ``scale``, so that the noise is never less than
     calculated."""
-    if isinstance(scale, bool) or not 0 < scale <= MAX_SCALE:  # NaN compares false
-        raise ConfigurationError(
-            f"{scale} given; a number above 0 and at most {MAX_SCALE} is possible", field="noise_scale"
-        )
+    check_number(scale, "noise_scale", above=0, most=MAX_SCALE)
     return Fraction(math.ceil(Fraction(scale) * RESOLUTION), RESOLUTION)
 
 

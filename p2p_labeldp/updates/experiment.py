@@ -18,9 +18,9 @@ from p2p_labeldp import randomness
 from p2p_labeldp.config import Config, Updates, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
-from p2p_labeldp.learning import erm
 from p2p_labeldp.updates import guarantees, masking
 from p2p_labeldp.updates.accounting.epsilon import (
     PeerLedger,
@@ -138,7 +138,8 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
         verify=data.verify,
     )
     peers, features = split.train_features.shape
-    model = _model(chosen.model, features=features, classes=len(split.label_space))
+    with renaming_field({"model": "updates.model"}):
+        model = regression.build(chosen.model, features=features, classes=len(split.label_space))
     if engine != "population" and model.dimension > MAX_DIMENSION:
         raise ConfigurationError(
             f"{chosen.model} has {model.dimension} parameters here; peers exchange up to {MAX_DIMENSION}, the"
@@ -221,11 +222,6 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     )
 
 
-def _model(name: str, *, features: int, classes: int) -> Model:
-    with renaming_field({"model": "updates.model"}):
-        return regression.build(name, features=features, classes=classes)
-
-
 def _noise(planned: Rounds, chosen: Updates) -> SideBySide:
     try:
         return side_by_side(planned, epsilon=chosen.central_epsilon, delta=chosen.delta, sigma=chosen.sigma)
@@ -290,7 +286,7 @@ def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
         accuracy=Accuracy(
             private=accuracy(prepared, parameters),
             non_private=accuracy(prepared, non_private(prepared)),
-            majority=erm.majority(
+            majority=majority(
                 prepared.split.train_labels, prepared.split.test_labels, label_space=prepared.split.label_space
             ),
             held_out=len(prepared.split.test_labels),

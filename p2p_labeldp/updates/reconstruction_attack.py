@@ -30,7 +30,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE, clopper_pearson_low
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.spherical_cap import cap
 
@@ -100,7 +100,7 @@ def attack_direction(
     Raises:
         ConfigurationError: A number is out of range.
     """
-    ranges.real("alpha", alpha, "above 0, finite", least=math.nextafter(0.0, 1.0), most=math.inf)
+    check_number(alpha, "alpha", above=0)
     _check_counts(trials, participations)
     breaches = 0
     for n in _blocks(trials, mechanism.dimension):
@@ -166,8 +166,8 @@ def attack_dictionary(
         ConfigurationError: A number is out of range. In particular, there are more than ``MAX_SETS`` sets.
     """
     words = mechanism.dimension
-    ranges.whole("members", members, least=0, most=words)
-    ranges.whole("wrong", wrong, least=0)
+    check_integer(members, "members", least=0, most=words)
+    check_integer(wrong, "wrong", least=0)
     _check_counts(trials, participations)
     count = math.comb(words, members)
     if count > MAX_SETS:
@@ -199,8 +199,8 @@ def attack_dictionary(
 
 
 def _check_counts(trials: int, participations: int) -> None:
-    ranges.whole("trials", trials, least=1)
-    ranges.whole("participations", participations, least=1)
+    check_integer(trials, "trials", least=1)
+    check_integer(participations, "participations", least=1)
 
 
 def _blocks(trials: int, width: int) -> Iterator[int]:

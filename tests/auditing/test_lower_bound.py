@@ -94,13 +94,13 @@ def test_lower_bound_has_no_field_epsilon_and_says_what_it_is():
 
 @pytest.mark.parametrize(("field", "value"), [("delta", 1.0), ("delta", -0.1), ("delta", math.nan), ("delta", True)])
 def test_delta_outside_its_range_is_refused(field, value):
-    with pytest.raises(ConfigurationError, match=r"delta.*\[0, 1\)"):
+    with pytest.raises(ConfigurationError, match=r"delta.*at least 0 and below 1"):
         lower_bound(tally(), delta=value)
 
 
 @pytest.mark.parametrize("value", [0.0, 1.0, math.nan, 2, True])
 def test_confidence_outside_its_range_is_refused(value):
-    with pytest.raises(ConfigurationError, match=r"confidence.*\(0, 1\)"):
+    with pytest.raises(ConfigurationError, match=r"confidence.*above 0 and below 1"):
         lower_bound(tally(), delta=0.0, confidence=value)
 
 

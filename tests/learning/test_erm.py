@@ -9,6 +9,7 @@ import pytest
 
 from p2p_labeldp import config
 from p2p_labeldp.data import datasets
+from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning import erm
@@ -79,8 +80,8 @@ def test_one_seed_gives_one_model():
 
 
 def test_the_majority_is_that_of_the_training_labels():
-    assert erm.majority(np.array([0, 1, 1]), np.array([0, 0, 0, 1]), label_space=TWO) == 0.25
-    assert erm.majority(np.array([0, 1]), np.array([0, 0, 0, 1]), label_space=TWO) == 0.75
+    assert majority(np.array([0, 1, 1]), np.array([0, 0, 0, 1]), label_space=TWO) == 0.25
+    assert majority(np.array([0, 1]), np.array([0, 0, 0, 1]), label_space=TWO) == 0.75
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 import private_logistic as study
+import private_logistic_theory as theory
 from frame import RESULTS, read_rows, read_table
 from private_logistic import DIMENSION, EXACT, MLE, MOMENTS, PEOPLE, PLAIN, PREDICTED, Pass, Row
 
@@ -53,16 +54,16 @@ def test_formula_equals_its_closed_form_without_a_signal(level):
     """For theta* = 0, every gradient has norm 1/2, and H = I/(4d)."""
     private = study.mechanism(level)
     moment = private.second_moment(0.5)
-    assert study.sandwich(private, 0.0) == pytest.approx((4 * DIMENSION) ** 2 * moment, rel=1e-6)
-    assert study.sandwich(None, 0.0) == pytest.approx(4 * DIMENSION**2, rel=1e-9)
+    assert theory.sandwich(private, 0.0) == pytest.approx((4 * DIMENSION) ** 2 * moment, rel=1e-6)
+    assert theory.sandwich(None, 0.0) == pytest.approx(4 * DIMENSION**2, rel=1e-9)
 
 
 def test_formula_gives_the_signal_at_the_break_even():
     at = study.break_even(10.0)
-    private = study.Separated.calibrated(
+    private = theory.Separated.calibrated(
         dimension=DIMENSION, epsilon_direction=at * DIMENSION, epsilon_magnitude=10.0, max_radius=1.0
     )
-    assert study.sandwich(private, 10.0) / PEOPLE == pytest.approx(100, rel=1e-4)
+    assert theory.sandwich(private, 10.0) / PEOPLE == pytest.approx(100, rel=1e-4)
     assert 1 / 16 < at < 1 / 8
     assert study.break_even(2.0) == np.inf
 

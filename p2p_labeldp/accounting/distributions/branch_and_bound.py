@@ -319,11 +319,7 @@ def delta_of(mixture: Mixture, epsilon: float, tail: float) -> float:
         for block in walk(mixture, tail):
             terms = np.maximum(keep * block.zero - lose * block.one, 0.0)
             total += float(terms.sum())
-            if terms[-1] == 0 and _mass(block) > 0:  # the likelihood ratio falls: no later term is positive
-                break
+            if terms[-1] == 0 and block.zero[-1] + block.one[-1] > 0:
+                break  # the likelihood ratio falls, so no later term is positive
     assert isinstance(block, TailBlock)
     return total * math.exp(-2 * LOG_SCALE) + keep * block.omitted
-
-
-def _mass(block: TailBlock) -> float:
-    return float(block.zero[-1] + block.one[-1])

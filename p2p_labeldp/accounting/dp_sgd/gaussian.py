@@ -16,8 +16,9 @@ import numpy as np
 import numpy.typing as npt
 from scipy import special
 
+from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import check_number
 
 Reals = npt.NDArray[np.float64]
 
@@ -40,8 +41,7 @@ def epsilon(mu: float, delta_: float) -> float:
         mu: Sensitivity divided by the standard deviation of the noise, above 0.
         delta_: At least 0 and below 1.
     """
-    if isinstance(mu, bool) or not 0 < mu < math.inf:
-        raise ConfigurationError(f"{mu} given; a finite number above 0 is needed", field="mu")
+    check_number(mu, "mu", above=0)
     return least_epsilon(lambda eps: float(delta(mu, eps)), check_delta(delta_))
 
 
@@ -59,10 +59,7 @@ def least_epsilon(profile: Callable[[float], float], delta_: float) -> float:
         low, high = high, 2 * high
         if high == math.inf:
             return high
-    while high - low > TOLERANCE * high:
-        middle = (low + high) / 2
-        low, high = (low, middle) if profile(middle) <= delta_ else (middle, high)
-    return high
+    return smallest(lambda eps: profile(eps) <= delta_, low, high, precision=TOLERANCE)
 
 
 def largest_mu(epsilon_: float, delta_: float) -> float:
@@ -71,8 +68,7 @@ def largest_mu(epsilon_: float, delta_: float) -> float:
     Adaptive Gaussian releases compose to one Gaussian release, whose mu^2 is the sum of theirs (Dong, Roth and Su,
     arXiv 1905.02383, corollary 3.3).
     """
-    if check_delta(delta_) == 0:
-        raise ConfigurationError("0 given; a number above 0 and below 1 is needed", field="delta")
+    check_number(delta_, "delta", above=0, below=1)
     low, high = 0.0, 1.0
     while float(delta(high, epsilon_)) <= delta_:
         low, high = high, 2 * high

@@ -32,7 +32,7 @@ from scipy import special
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.accounting.ranges import check_count, check_delta
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 
 MAX_STEPS = 10**7
 """Maximum number of steps. The accountant needs several arrays with one double per step."""
@@ -56,19 +56,13 @@ class Iteration:
     noise_only_steps: int = 0
 
     def __post_init__(self) -> None:
-        check_count(self.steps, "steps")
         check_count(self.noise_only_steps, "noise_only_steps", least=0)
-        if self.steps > MAX_STEPS:
-            raise ConfigurationError(f"{self.steps} given; 1 to {MAX_STEPS} are possible", field="steps")
-        if isinstance(self.noise_multiplier, bool) or not 0 < self.noise_multiplier < math.inf:
-            raise ConfigurationError(
-                f"{self.noise_multiplier} given; a finite number above 0 is possible", field="noise_multiplier"
-            )
+        check_integer(self.steps, "steps", least=1, most=MAX_STEPS)
+        check_number(self.noise_multiplier, "noise_multiplier", above=0)
 
     def mu(self, remaining: int) -> float:
         """Returns mu_j for an example that is used j = ``remaining`` steps from the end. The last step has j = 1."""
-        if check_count(remaining, "remaining") > self.steps:
-            raise ConfigurationError(f"{remaining} given; 1 to {self.steps} are possible", field="remaining")
+        check_integer(remaining, "remaining", least=1, most=self.steps)
         return 1.0 / (self.noise_multiplier * math.sqrt(remaining + self.noise_only_steps))
 
     def epsilon_at(self, remaining: int, delta: float) -> float:
@@ -96,19 +90,13 @@ class Iteration:
 
     def renyi_at(self, remaining: int, alpha: float) -> float:
         """Returns Renyi divergence of order ``alpha`` > 1: alpha mu_j^2/2."""
-        return _check_alpha(alpha) * self.mu(remaining) ** 2 / 2
+        return check_number(alpha, "alpha", above=1) * self.mu(remaining) ** 2 / 2
 
     def random_order_renyi(self, alpha: float) -> float:
         """Returns the Renyi epsilon for a random order: exp((alpha-1) eps) is at most its mean over the positions."""
-        losses = (_check_alpha(alpha) - 1) * alpha * self._means() ** 2 / 2
+        losses = (check_number(alpha, "alpha", above=1) - 1) * alpha * self._means() ** 2 / 2
         return float(special.logsumexp(losses) - math.log(self.steps)) / (alpha - 1)
 
     def _means(self) -> npt.NDArray[np.float64]:
         remaining = np.arange(1, self.steps + 1, dtype=np.float64) + self.noise_only_steps
         return 1.0 / (self.noise_multiplier * np.sqrt(remaining))
-
-
-def _check_alpha(alpha: float) -> float:
-    if isinstance(alpha, bool) or not 1 < alpha < math.inf:
-        raise ConfigurationError(f"{alpha} given; a finite number above 1 is needed", field="alpha")
-    return float(alpha)

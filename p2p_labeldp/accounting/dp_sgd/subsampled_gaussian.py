@@ -17,8 +17,8 @@ from dataclasses import dataclass
 from typing import Literal
 
 from p2p_labeldp.accounting.dp_sgd import renyi
-from p2p_labeldp.accounting.ranges import check_count, check_delta
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.errors import ConfigurationError, check_number
 
 Relation = Literal["replace", "add_or_remove"]
 
@@ -65,14 +65,8 @@ class SubsampledGaussian:
 
     def __post_init__(self) -> None:
         check_count(self.steps, "steps")
-        if isinstance(self.noise_multiplier, bool) or not 0 < self.noise_multiplier < math.inf:
-            raise ConfigurationError(
-                f"{self.noise_multiplier} given; a finite number above 0 is possible", field="noise_multiplier"
-            )
-        if isinstance(self.sampling_probability, bool) or not 0 < self.sampling_probability <= 1:
-            raise ConfigurationError(
-                f"{self.sampling_probability} given; above 0 and at most 1 is possible", field="sampling_probability"
-            )
+        check_number(self.noise_multiplier, "noise_multiplier", above=0)
+        check_number(self.sampling_probability, "sampling_probability", above=0, most=1)
 
     def pld_epsilon(self, delta: float, *, relation: Relation = "replace") -> float:
         """Returns an upper bound on epsilon at ``delta`` >= 1e-12, from privacy loss distributions.
@@ -82,7 +76,7 @@ class SubsampledGaussian:
         from dp_accounting import NeighboringRelation
         from dp_accounting.pld import privacy_loss_distribution as pld
 
-        left = _check_delta(delta) - CONVOLUTION_ERROR * self.steps
+        left = check_supported_delta(delta) - CONVOLUTION_ERROR * self.steps
         if left <= 0:
             return math.inf
         neighbours = {
@@ -103,7 +97,7 @@ class SubsampledGaussian:
             noise_multiplier=self.noise_multiplier,
             sampling_probability=self.sampling_probability,
             steps=self.steps,
-            delta=_check_delta(delta),
+            delta=check_supported_delta(delta),
         )
 
     @property
@@ -140,8 +134,7 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     Raises:
         ConfigurationError: No multiplier up to 1000 meets the target.
     """
-    if isinstance(epsilon, bool) or not 0 < epsilon < math.inf:
-        raise ConfigurationError(f"{epsilon} given; a finite number above 0 is needed", field="epsilon")
+    check_number(epsilon, "epsilon", above=0)
     aim = epsilon * (1 - PRECISION / 2)
     low, high = LEAST_NOISE, 1.0
     at_low, at_high = math.inf, spent(high)
@@ -164,7 +157,6 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     return high
 
 
-def _check_delta(delta: float) -> float:
-    if check_delta(delta) < LEAST_DELTA:
-        raise ConfigurationError(f"{delta} given; {LEAST_DELTA:g} and above is possible", field="delta")
-    return float(delta)
+def check_supported_delta(delta: float) -> float:
+    """Returns ``delta`` if it is below 1 and large enough for dp-accounting."""
+    return check_number(delta, "delta", least=LEAST_DELTA, below=1)

@@ -148,3 +148,15 @@ def label_space_of(name: str) -> LabelSpace:
     if name not in known_sets:
         raise ConfigurationError(f"{name!r} given; the known names are {', '.join(known())}", field="data.name")
     return known_sets[name].classes
+
+
+def majority(
+    train_labels: npt.NDArray[np.integer], test_labels: npt.NDArray[np.integer], *, label_space: LabelSpace
+) -> float:
+    """Returns the accuracy of always predicting the most frequent training label (the first of equally frequent ones).
+
+    This is the baseline: the accuracy of a model that has learned nothing from the features. It uses true labels, so it
+    exists only where these are known.
+    """
+    commonest = np.bincount(train_labels, minlength=len(label_space)).argmax()
+    return float(np.mean(test_labels == commonest))

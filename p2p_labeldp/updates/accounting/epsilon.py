@@ -34,9 +34,13 @@ from typing import Literal
 import numpy as np
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
-from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, SubsampledGaussian, least_noise
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import (
+    SubsampledGaussian,
+    check_supported_delta,
+    least_noise,
+)
 from p2p_labeldp.accounting.guarantee import Guarantee
-from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
+from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, check_number
 from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.updates.mechanisms.output_grid import stretch
@@ -96,7 +100,7 @@ class Rounds:
             accountant: "rdp", "pld", or "tighter" for the smaller bound.
         """
         z = self.noise_multiplier(sigma)
-        return min(_accountants(self.sampling_rate, self.rounds, z, _check_delta(delta), accountant).values())
+        return min(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), accountant).values())
 
     def epsilons(self, *, sigma: float, delta: float) -> dict[str, float]:
         """Returns upper bounds by the name of the accountant.
@@ -105,7 +109,7 @@ class Rounds:
         there is too little noise or there are too many rounds for it.
         """
         z = self.noise_multiplier(sigma)
-        return dict(_accountants(self.sampling_rate, self.rounds, z, _check_delta(delta), "tighter"))
+        return dict(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), "tighter"))
 
     def guarantee(self, *, sigma: float, delta: float) -> Guarantee:
         """Returns the central guarantee by the tighter accountant, which it names."""
@@ -118,7 +122,7 @@ class Rounds:
             ConfigurationError: A number is out of range, or the target requires a noise multiplier above 1,000.
         """
         check_target(epsilon, "epsilon")
-        _check_delta(delta)
+        check_supported_delta(delta)
         return self.sigma(_multiplier_for(self.sampling_rate, self.rounds, epsilon, delta, accountant))
 
 
@@ -308,9 +312,3 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
 def safe_projection(mechanism: Separated) -> float:
     """Returns the smallest rho that clips no report: the largest output norm, with a margin for rounding."""
     return mechanism.output_norm * (1.0 + 1e-9 + stretch(mechanism.dimension))
-
-
-def _check_delta(delta: float) -> float:
-    if check_delta(delta) < LEAST_DELTA:
-        raise ConfigurationError(f"{delta} given; {LEAST_DELTA:g} and above is possible", field="delta")
-    return float(delta)

@@ -23,6 +23,7 @@ import math
 from dataclasses import dataclass
 
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
+from p2p_labeldp.mechanisms.log_odds import log_sigmoid
 from p2p_labeldp.updates.mechanisms.spherical_cap import cap, check_dimension
 
 MAX_DICTIONARY, MAX_MEMBERS = 10**6, 10**4
@@ -73,8 +74,8 @@ def log_dictionary_prior(*, size: int, members: int, wrong: int) -> float:
     Raises:
         ConfigurationError: A number is out of range.
     """
-    check_integer(size, "size", least=1, most=MAX_DICTIONARY)
-    check_integer(members, "members", least=0, most=min(size, MAX_MEMBERS))
+    size = check_integer(size, "size", least=1, most=MAX_DICTIONARY)
+    members = check_integer(members, "members", least=0, most=min(size, MAX_MEMBERS))
     check_integer(wrong, "wrong", least=0, most=MAX_DICTIONARY)
     most = min(members, size - members)
     if wrong >= most:
@@ -118,8 +119,7 @@ class ReconstructionBound:
         """log of an upper bound on the probability of a breach: the prior odds times e^(t eps)."""
         if self.log_prior == 0.0:
             return 0.0
-        log_odds = self.total_epsilon + _log_odds(self.log_prior)
-        bound = -math.log1p(math.exp(-log_odds)) if log_odds > 0.0 else log_odds - math.log1p(math.exp(log_odds))
+        bound = log_sigmoid(self.total_epsilon + _log_odds(self.log_prior))
         return min(0.0, bound + _slack(self.log_prior, self.total_epsilon))
 
     @property

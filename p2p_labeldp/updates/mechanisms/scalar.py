@@ -29,7 +29,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
-from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_events, draw_rare_events, just_below
+from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_events, draw_rare_events, just_below, log_sigmoid
 
 Vector = npt.NDArray[np.float64]
 Indices = npt.NDArray[np.int64]
@@ -103,8 +103,7 @@ class GridScalar(ABC):
     @property
     def log_replace(self) -> float:
         """log of the probability k / (e^eps + k) that another index replaces J."""
-        log_ratio = math.log(self.levels) - self.epsilon_exact
-        return log_ratio - math.log1p(math.exp(log_ratio)) if log_ratio < 0.0 else -math.log1p(math.exp(-log_ratio))
+        return log_sigmoid(math.log(self.levels) - self.epsilon_exact)
 
     @property
     def keep_probability(self) -> float:
@@ -263,10 +262,8 @@ class ScalarRelDP(GridScalar):
 
     def __post_init__(self) -> None:
         super(ScalarRelDP, self).__post_init__()  # slots=True replaces the class, so super() without arguments fails
-        if not 1.0 < self.nu < math.inf:
-            raise ConfigurationError(f"{self.nu} given; a finite number above 1 is possible", field="nu")
-        if not 0.0 < self.alpha < math.inf:
-            raise ConfigurationError(f"{self.alpha} given; a finite positive number is possible", field="alpha")
+        check_number(self.nu, "nu", above=1)
+        check_number(self.alpha, "alpha", above=0)
         last = math.log(self.alpha) + self.levels * math.log(self.nu)
         if not math.log(self.max_radius) <= last + 1e-9 <= math.log(MAX_RADIUS) + 3.0:
             raise ConfigurationError(

@@ -26,7 +26,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 
-from p2p_labeldp.errors import ConfigurationError, check_integer
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 
 MAX_DIMENSION = 10**8
 """Largest dimension for which the constants are tested. One vector then takes 0.8 GB."""
@@ -127,8 +127,7 @@ def cap(dimension: int, log_gap: float) -> Cap:
 
 def log_gap_of(gamma: float) -> float:
     """Returns log(1 - gamma^2) for a threshold 0 < gamma < 1."""
-    if not 0.0 < gamma < 1.0:
-        raise ConfigurationError(f"{gamma} given; a number strictly between 0 and 1 is possible", field="gamma")
+    check_number(gamma, "gamma", above=0, below=1)
     return math.log1p(-gamma * gamma) if gamma < 0.5 else math.log1p(-gamma) + math.log1p(gamma)
 
 
