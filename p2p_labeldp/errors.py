@@ -10,7 +10,7 @@ LabelDPError
   ProtocolError
     LocalProtocolError         this side used a state machine wrongly
     RemoteProtocolError        the other side broke a rule
-      MalformedMessage           bytes that are no message, or too many bytes
+      MalformedMessage           an invalid or oversized message
       AuthenticationFailed       invalid signature, key or recipient
       ReplayedMessage            a nonce that was used before
       RosterMismatch             a message about another roster
@@ -24,6 +24,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from numbers import Integral
 
 
 class LabelDPError(Exception):
@@ -68,11 +69,11 @@ class PrivacyError(LabelDPError):
 
 
 class BudgetExhausted(PrivacyError):
-    """A ledger has nothing left to spend."""
+    """The privacy budget is spent."""
 
 
 class LabelAlreadyReleased(PrivacyError):
-    """The label has left its peer once; it does not leave again."""
+    """The label was released before, and a label is released only once."""
 
 
 class ClusterTooSmall(PrivacyError):
@@ -80,7 +81,7 @@ class ClusterTooSmall(PrivacyError):
 
 
 class UnsupportedComposition(PrivacyError):
-    """No accountant here knows this combination of releases."""
+    """No accountant covers this combination of releases."""
 
 
 class ProtocolError(LabelDPError):
@@ -96,7 +97,7 @@ class RemoteProtocolError(ProtocolError):
 
 
 class MalformedMessage(RemoteProtocolError):
-    """Bytes that decode to no message of the protocol, or more bytes than a message may have."""
+    """The bytes are not a valid protocol message, or exceed its size limit."""
 
 
 class AuthenticationFailed(RemoteProtocolError):
@@ -112,23 +113,23 @@ class AuthenticationFailed(RemoteProtocolError):
 
 
 class ReplayedMessage(RemoteProtocolError):
-    """A nonce seen before within its validity."""
+    """The message repeats a nonce that has not expired yet."""
 
 
 class RosterMismatch(RemoteProtocolError):
-    """A message of another roster than the one accepted."""
+    """The message refers to a roster other than the accepted one."""
 
 
 class TransportError(LabelDPError):
-    """Bytes did not arrive; trying again may help."""
+    """A message was not delivered. A retry can succeed."""
 
 
 class PeerUnreachable(TransportError):
-    """No connection, or a connection that ended before an answer."""
+    """The connection could not be opened, or closed before the answer arrived."""
 
 
 class DeadlineExceeded(TransportError):
-    """No answer in time."""
+    """The answer did not arrive before the deadline."""
 
 
 def check_number(
@@ -143,6 +144,7 @@ def check_number(
     """Returns a finite number within the given limits. NaN and bools are refused."""
     if (
         isinstance(value, bool)
+        or not hasattr(value, "__float__")
         or not math.isfinite(value)
         or (least is not None and value < least)
         or (above is not None and value <= above)
@@ -151,14 +153,16 @@ def check_number(
     ):
         limits = {"at least": least, "above": above, "at most": most, "below": below}
         given = [f"{words} {limit:g}" for words, limit in limits.items() if limit is not None]
-        allowed = " and ".join(given) if len(given) == 2 else f"a finite number {given[0]}"
+        kind = "a finite number" if least is None and most is None else "a finite number of"
+        allowed = " and ".join(given) if len(given) == 2 else f"{kind} {given[0]}"
         raise ConfigurationError(f"{value} given; {allowed} is possible", field=field)
     return float(value)
 
 
 def check_integer(value: int, field: str, *, least: int, most: int | None = None) -> int:
     """Returns an integer within the given limits. Bools are refused."""
-    if isinstance(value, bool) or not isinstance(value, int) or value < least or (most is not None and value > most):
+    is_integer = isinstance(value, Integral) and not isinstance(value, bool)
+    if not is_integer or value < least or (most is not None and value > most):
         allowed = f"of at least {least}" if most is None else f"from {least} to {most}"
         raise ConfigurationError(f"{value} given; an integer {allowed} is possible", field=field)
-    return value
+    return int(value)

@@ -1,4 +1,4 @@
-"""K classes: what a roster promises, whoever of it fails to answer. The bound of ``multiclass``, for every pool.
+"""Guarantee of a roster with K classes, whichever members fail to answer: ``multiclass`` applied to every pool.
 
 A roster names s peers, and any p of them answer (``planning``). Then r ~ Bin(s, p/s) of the s requests get an answer.
 Peers report only if r >= h. Given r, they are r draws from a pool of p, for which ``multiclass`` proves, with q =
@@ -8,22 +8,24 @@ f/(K-1),
 
 D(n, N) being the divergence of T ~ Bin(N, M/(n+1)), M = Bin(n, 1/2) + the victim's bit, wrong with probability
 q/(1-f+q). The guarantee is the largest over p of sum_{r>=h} P(r) delta_{r,p}(eps). A maximum of certified bounds is
-certified. The exact three-category law, which only K = 3 has and only as far as enumeration goes, is not used.
+certified. The exact three-category distribution, which only K = 3 has and only as far as enumeration goes, is not used.
 
-With t mates beside the learner, as in ``planning``: one of them asked the victim, which costs the local delta, or at
-most 2t members are known, and n ~ Bin(p-2t-1, 2q) of the others.
+With t colluders, as in ``planning``: one of them asked the victim, which costs the local delta, or at most 2t members
+are known, and n ~ Bin(p-2t-1, 2q) of the others.
 
 D depends on s, f and K only through the wrong bit, so its distributions are cached. Four facts make it cheap:
 
-- D grows with N: leaving reports out is post-processing. It falls with n: told which reports come from one of n + 1
-  others, one has at most N of n + 1 members left. So n and N are taken in cells, D by the least n and the largest N.
+- D grows with N: leaving reports out is post-processing. It falls with n: revealing the reports of one of n + 1 others
+  leaves at most N reports from n + 1 members. So n and N are grouped into cells, and D is evaluated at the smallest n
+  and the largest N.
 - N grows with n, so a cell's N is that of its largest n.
-- D(n, N) <= D(n, inf), the divergence of M itself, the shuffle's: that stands in for an N far above n + 1, and for all
-  N where n is in the thousands.
+- D(n, N) <= D(n, inf), the divergence of M itself, as in a shuffle. This bound is used for an N far above n + 1, and
+  for all N where n is in the thousands.
 - Over pools p0 .. p1 together: r grows with p (take p1), the share (n+1)/p falls (take p0), and n grows with p, which
   is harmless once D's mean at n is replaced by the largest at n or above (take p0). Pools are halved until they fit.
 
-Cut off and charged: ``TAIL`` on each side of each window, and ``SUMS`` for differences of cumulated probabilities.
+Added to delta: ``TAIL`` for each side of each window, and ``SUMS`` for rounding in differences of cumulative
+probabilities.
 """
 
 from __future__ import annotations
@@ -52,16 +54,16 @@ from p2p_labeldp.accounting.multiclass import Classes
 
 TAIL = 1e-20
 SUMS = 1e-14
-FINE = 48  # n and N up to here one by one, then in cells of a 48th of themselves: 1 % of eps at the most
-LARGEST_N = 1500  # beyond it, the shuffle's divergence, which needs no law of T
-BAND = 1e-6  # N further from n + 1 than a Poisson variable is with this probability have no law of their own
+FINE = 48  # larger n and N are grouped into cells of relative width 1/48, which adds at most 1% to eps
+LARGEST_N = 1500  # larger n use the shuffle's divergence, which needs no distribution of T
+BAND = 1e-6  # T is tabulated only for N between these two tail quantiles of Poisson(n + 1)
 REPORT_CELLS = 16
 LARGEST_EXPONENT = 600.0  # e to this power is a double
 
 
 @lru_cache(maxsize=1)
 def _grid() -> npt.NDArray[np.int64]:
-    """0 .. FINE, then by steps of a FINE-th, up to more people than there are."""
+    """Returns the cell boundaries: all integers up to ``FINE``, then relative steps of 1/``FINE`` up to 10^9."""
     points = list(range(FINE + 1))
     while points[-1] < 10**9:
         points.append(points[-1] + max(1, points[-1] // FINE))
@@ -69,7 +71,7 @@ def _grid() -> npt.NDArray[np.int64]:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Told:
+class _BitSums:
     """Distributions of the ones among n fair bits and the victim's bit, and of T for each N of ``tops``.
 
     Each distribution is given for the victim's bit 0 and for its bit 1, and padded with zeros.
@@ -81,7 +83,7 @@ class _Told:
     """Shape (len(tops), largest N + 1)."""
 
     def divergences(self, wrong: float, exp_epsilon: float) -> tuple[Floats, float]:
-        """D(n, N) for N in ``tops``, shape (len(tops),), and D(n, inf)."""
+        """Returns D(n, N) for N in ``tops``, shape (len(tops),), and D(n, inf)."""
         whole = float(_divergence(*self.sums, wrong, exp_epsilon))
         if not self.tops.size:
             return np.zeros(0), whole
@@ -97,11 +99,11 @@ def _divergence(zero: Floats, one: Floats, wrong: float, exp_epsilon: float) -> 
 
 
 @lru_cache(maxsize=512)
-def _told(n: int) -> _Told:
+def _bit_sums(n: int) -> _BitSums:
     bits = pmf(n, 0.5, 0, n)
     sums = np.append(bits, 0.0), np.append(0.0, bits)
     if n > LARGEST_N:
-        return _Told(sums, np.zeros(0, dtype=np.int64), (np.zeros((0, 0)),) * 2)
+        return _BitSums(sums, np.zeros(0, dtype=np.int64), (np.zeros((0, 0)),) * 2)
     width = half_width(n + 1, BAND)
     tops = _grid()
     tops = tops[(tops >= n + 1 - width) & (tops <= n + 1 + width)]
@@ -110,7 +112,7 @@ def _told(n: int) -> _Told:
     # With the victim's bit 1, T is distributed as N - T with its bit 0: all bits are flipped.
     place = tops[:, None] - np.arange(zero.shape[1])
     one = np.where(place >= 0, np.take_along_axis(zero, np.maximum(place, 0), axis=1), 0.0)
-    return _Told(sums, tops, (zero, one))
+    return _BitSums(sums, tops, (zero, one))
 
 
 def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> Floats:
@@ -128,19 +130,19 @@ def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> F
     product = (np.exp(exponent - scale[:, None]) * weights) @ np.exp(np.multiply.outer(log_miss, tops - least))
     logs = log_factorials(int(tops[-1]))
     rest = tops[:, None] - t
-    law: Floats = np.exp(logs[tops][:, None] - logs[t] - logs[np.maximum(rest, 0)] + scale) * product.T
-    law[rest < 0] = 0.0
-    return law
+    distribution: Floats = np.exp(logs[tops][:, None] - logs[t] - logs[np.maximum(rest, 0)] + scale) * product.T
+    distribution[rest < 0] = 0.0
+    return distribution
 
 
 class ClassRoster:
-    """One roster of K classes.
+    """Computes a certified bound on the delta of one roster with K classes.
 
     Args:
-        size: s.
-        holding: h.
+        size: Number of members, s.
+        holding: Minimum number h of members that hold an answer.
         colluders: t, below s.
-        num_classes: K.
+        num_classes: Number of classes, K.
     """
 
     def __init__(self, size: int, holding: int, colluders: int, num_classes: int) -> None:
@@ -148,55 +150,55 @@ class ClassRoster:
         self.hit = 1 - (1 - 1 / size) ** colluders
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
-        """Whether the bound at ``epsilon`` is at most ``delta``; evaluates no more than that takes."""
+        """Returns whether the bound at ``epsilon`` is at most ``delta``. Stops as soon as this is decided."""
         return self.failing_pool(flip_probability, epsilon, delta) is None
 
     def failing_pool(self, flip_probability: float, epsilon: float, delta: float) -> int | None:
-        """The pool with the largest bound if that is above ``delta``, else None."""
-        question = _question(self, flip_probability, epsilon)
-        if question.local <= delta:
+        """Returns the pool with the largest bound if that is above ``delta``, otherwise None."""
+        bounds = _pool_bounds(self, flip_probability, epsilon)
+        if bounds.local <= delta:
             return None
-        room = (delta - question.added - self.hit * question.local) / (1 - self.hit)
-        bound, pool = self._worst(question, room)
+        room = (delta - bounds.added - self.hit * bounds.local) / (1 - self.hit)
+        bound, pool = self._worst(bounds, room)
         return pool if bound > room else None
 
     def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float:
-        """ln of the bound for one pool over ``delta``; minus infinity if the flip alone holds ``delta``."""
-        question = _question(self, flip_probability, epsilon)
-        if question.local <= delta:
+        """Returns ln(bound / ``delta``) for one pool, or minus infinity if the flip alone meets ``delta``."""
+        bounds = _pool_bounds(self, flip_probability, epsilon)
+        if bounds.local <= delta:
             return -math.inf
-        total = self._total(question, question.bound(pool, pool))
+        total = self._total(bounds, bounds.bound(pool, pool))
         return math.log(total / delta) if delta > 0 else math.inf
 
     def delta(self, flip_probability: float, epsilon: float) -> float:
-        """The bound at ``epsilon``."""
-        question = _question(self, flip_probability, epsilon)
-        if question.local == 0:
+        """Returns the certified bound on the roster's delta at ``epsilon``."""
+        bounds = _pool_bounds(self, flip_probability, epsilon)
+        if bounds.local == 0:
             return 0.0
-        return min(question.local, self._total(question, self._worst(question, 0.0)[0]))
+        return min(bounds.local, self._total(bounds, self._worst(bounds, 0.0)[0]))
 
-    def _total(self, question: _Question, bound: float) -> float:
-        return self.hit * question.local + (1 - self.hit) * bound + question.added
+    def _total(self, bounds: _PoolBounds, bound: float) -> float:
+        return self.hit * bounds.local + (1 - self.hit) * bound + bounds.added
 
-    def _worst(self, question: _Question, enough: float) -> tuple[float, int]:
-        """The largest bound of a pool, and that pool; or any bound of all pools that is at most ``enough``."""
-        blocks = [(-question.bound(1, self.size), 1, self.size)]
+    def _worst(self, bounds: _PoolBounds, enough: float) -> tuple[float, int]:
+        """Returns the largest bound of a pool, and that pool. Stops early if a bound for all is at most ``enough``."""
+        blocks = [(-bounds.bound(1, self.size), 1, self.size)]
         while True:
             bound, first, last = heapq.heappop(blocks)
             if first == last or -bound <= enough:
                 return -bound, last
             middle = (first + last) // 2
             for half in ((first, middle), (middle + 1, last)):
-                heapq.heappush(blocks, (max(-question.bound(*half), bound), *half))
+                heapq.heappush(blocks, (max(-bounds.bound(*half), bound), *half))
 
 
 @lru_cache(maxsize=4)  # a search asks about one pool, then about all
-def _question(roster: ClassRoster, flip_probability: float, epsilon: float) -> _Question:
-    return _Question(roster, flip_probability, epsilon)
+def _pool_bounds(roster: ClassRoster, flip_probability: float, epsilon: float) -> _PoolBounds:
+    return _PoolBounds(roster, flip_probability, epsilon)
 
 
-class _Question:
-    """One roster at one flip probability and one epsilon."""
+class _PoolBounds:
+    """Bounds on delta for the pools of one roster, at a fixed flip probability and epsilon."""
 
     def __init__(self, roster: ClassRoster, flip_probability: float, epsilon: float) -> None:
         self._roster = roster
@@ -210,13 +212,16 @@ class _Question:
         self._tables: dict[tuple[int, int], tuple[npt.NDArray[np.int64], Floats, Floats]] = {}
 
     def bound(self, first: int, last: int) -> float:
-        """Delta of the worst of the pools ``first`` .. ``last``, holding included; at most the local delta."""
+        """Returns a bound on delta for all pools ``first`` .. ``last``, at most the local delta.
+
+        It includes the probability that enough members hold an answer.
+        """
         reports = list(self._reports(last))
         held = math.fsum(weight for _, weight in reports) + TAIL
         if held * self.local <= 2 * TAIL:
             return held * self.local
         least, most = (max(1, pool - 2 * self._roster.colluders) - 1 for pool in (first, last))
-        low, high, weights = self._hiders(least, most)
+        low, high, weights = self._fair_bit_cells(least, most)
         by_cell = self._means(low, np.minimum(1.0, (high + 1) / first), reports)
         if first < last:
             by_cell = np.maximum.accumulate(by_cell[::-1])[::-1]
@@ -224,19 +229,25 @@ class _Question:
         return min(found, held * self.local)
 
     def _reports(self, pool: int) -> Iterator[tuple[int, float]]:
-        """(largest r, probability) of cells of r ~ Bin(s, pool/s), from h up to where the tail begins."""
+        """Yields (largest r, probability) for each cell of the number of reports r ~ Bin(s, pool/s).
+
+        The cells cover r from h up to where the upper tail is negligible.
+        """
         size, least = self._roster.size, self._roster.holding
         mean = pool
         most = min(size, max(least, math.ceil(mean + half_width(mean * (1 - pool / size), TAIL))))
-        law = pmf(size, pool / size, least, most)
-        width = -(-law.size // REPORT_CELLS)
-        for start in range(0, law.size, width):
-            weight = float(law[start : start + width].sum())
+        distribution = pmf(size, pool / size, least, most)
+        width = -(-distribution.size // REPORT_CELLS)
+        for start in range(0, distribution.size, width):
+            weight = float(distribution[start : start + width].sum())
             if weight > 0:
-                yield least + min(start + width, law.size) - 1, weight
+                yield least + min(start + width, distribution.size) - 1, weight
 
-    def _hiders(self, least: int, most: int) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Floats]:
-        """Cells of n: first and last n, and probabilities under Bin(least, 2q); up to what Bin(most, 2q) needs."""
+    def _fair_bit_cells(self, least: int, most: int) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Floats]:
+        """Returns the first value, last value and probability of each cell of n, the number of fair bits.
+
+        The probabilities are those of Bin(least, 2q). The cells extend to the upper tail of Bin(most, 2q).
+        """
         spread = self._hiding * (1 - self._hiding)
         bottom = max(0, math.floor(least * self._hiding - half_width(least * spread, TAIL)))
         top = min(most, math.ceil(most * self._hiding + half_width(most * spread, TAIL)))
@@ -244,13 +255,13 @@ class _Question:
         place = int(np.searchsorted(grid, bottom, side="right")) - 1
         starts = grid[place : int(np.searchsorted(grid, top, side="right"))]
         ends = np.minimum(grid[place + 1 : place + 1 + starts.size] - 1, top)
-        law = np.zeros(int(ends[-1]) - int(starts[0]) + 1)
+        distribution = np.zeros(int(ends[-1]) - int(starts[0]) + 1)
         reach = min(least, int(ends[-1]))
-        law[: reach - int(starts[0]) + 1] = pmf(least, self._hiding, int(starts[0]), reach)
-        return starts, ends, np.add.reduceat(law, starts - starts[0])
+        distribution[: reach - int(starts[0]) + 1] = pmf(least, self._hiding, int(starts[0]), reach)
+        return starts, ends, np.add.reduceat(distribution, starts - starts[0])
 
     def _means(self, low: npt.NDArray[np.int64], shares: Floats, reports: list[tuple[int, float]]) -> Floats:
-        """Sum over ``reports`` (r, weight) of weight E_N D, N ~ Bin(r, share), for each cell of n."""
+        """Returns the expected divergence D for each cell of n, over N ~ Bin(r, share) and the (r, weight) pairs."""
         tops, values, whole = self._table(low)
         means = whole * math.fsum(weight for _, weight in reports)
         exact = len(tops)
@@ -262,14 +273,16 @@ class _Question:
         return means
 
     def _table(self, low: npt.NDArray[np.int64]) -> tuple[npt.NDArray[np.int64], Floats, Floats]:
-        """Rows for those n of ``low`` that have laws: the N of their cells and D, padded with the last; and D(n, inf)
-        for all of them."""
+        """Returns the tabulated N, the divergences D(n, N), and D(n, inf) for the values n in ``low``.
+
+        The first two have rows only for n <= ``LARGEST_N``. Short rows repeat their last entry.
+        """
         key = (int(low[0]), int(low[-1]))
         if key not in self._tables:
             for n in low.tolist():
                 if n not in self._divergences:
-                    self._divergences[n] = _told(n).divergences(self._wrong, self._exp_epsilon)
-            rows = [(_told(n).tops, self._divergences[n][0]) for n in low[low <= LARGEST_N].tolist()]
+                    self._divergences[n] = _bit_sums(n).divergences(self._wrong, self._exp_epsilon)
+            rows = [(_bit_sums(n).tops, self._divergences[n][0]) for n in low[low <= LARGEST_N].tolist()]
             tops = np.empty((len(rows), max((row.size for row, _ in rows), default=0)), dtype=np.int64)
             values = np.empty(tops.shape)
             for place, (row, divergences) in enumerate(rows):
@@ -281,7 +294,10 @@ class _Question:
 
 
 def _cumulated(reports: list[tuple[int, float]], shares: Floats, tops: npt.NDArray[np.int64]) -> tuple[Floats, float]:
-    """Sum over ``reports`` (r, weight) of weight P(Bin(r, share) <= top), shape of ``tops``; and the sum of weights."""
+    """Returns P(N <= top) for each of ``tops``, and the total weight.
+
+    N is a mixture of Bin(r, share) over the (r, weight) pairs in ``reports``.
+    """
     summed, total = np.zeros(tops.shape), 0.0
     sure = shares >= 1  # then every report comes from these members
     inner = np.where(sure, 0.5, shares)
@@ -299,7 +315,7 @@ def _cumulated(reports: list[tuple[int, float]], shares: Floats, tops: npt.NDArr
 
 
 def _mixture(r: npt.NDArray[np.int64], weights: Floats, shares: Floats, counts: npt.NDArray[np.int64]) -> Floats:
-    """Sum over r of weight P(Bin(r, share) = count), shape (shares, counts); ``r`` ascends.
+    """Returns the sum over r of weight P(Bin(r, share) = count), shape (shares, counts); ``r`` ascends.
 
     P(Bin(r, x) = N) is P(Bin(R, x) = N) times C(r, N)/C(R, N) times (1-x)^(r-R), where R is the largest r. So one
     distribution for each share and a product of two matrices are enough.
@@ -307,13 +323,15 @@ def _mixture(r: npt.NDArray[np.int64], weights: Floats, shares: Floats, counts: 
     most = int(r[-1])
     if most <= TABLE:
         logs = log_factorials(most)
-        law = np.multiply.outer(np.log(shares), counts.astype(np.float64))
-        law += np.multiply.outer(np.log1p(-shares), (most - counts).astype(np.float64))
-        law += logs[most] - logs[counts] - logs[most - counts]
+        distribution = np.multiply.outer(np.log(shares), counts.astype(np.float64))
+        distribution += np.multiply.outer(np.log1p(-shares), (most - counts).astype(np.float64))
+        distribution += logs[most] - logs[counts] - logs[most - counts]
     else:
-        law = log_pmf(most, shares[:, None], counts)
+        distribution = log_pmf(most, shares[:, None], counts)
     fewer = (most - r)[:, None]
     factors = np.maximum(1 - fewer / (most - counts[:-1]), 0.0)  # of C(r, N)/C(R, N), one for each member of N
     ways = np.cumprod(np.concatenate((np.ones((r.size, 1)), factors), axis=1), axis=1)
-    mixed: Floats = np.exp(law) * (np.exp(np.multiply.outer(np.log1p(-shares), r - most)) @ (weights[:, None] * ways))
+    mixed: Floats = np.exp(distribution) * (
+        np.exp(np.multiply.outer(np.log1p(-shares), r - most)) @ (weights[:, None] * ways)
+    )
     return mixed

@@ -28,6 +28,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.lower_bound import clopper_pearson_high, clopper_pearson_low
+from p2p_labeldp.errors import check_integer
 
 Reals = npt.NDArray[np.float64]
 Counts = npt.NDArray[np.integer[Any]]
@@ -36,8 +37,7 @@ NEGLIGIBLE = 1e-30  # relative to the largest: rarer flipped counts change no pr
 
 
 class Direction(StrEnum):
-    """The neighbour that is more likely if the event occurs. The names are those of the two parts of the hockey-stick
-    divergence."""
+    """Direction of the hockey-stick divergence: which of the two neighbours makes the event more likely."""
 
     ADD = "add"  # k ones are more likely than k + 1: few reports are ones
     REMOVE = "remove"  # k + 1 ones are more likely than k: many reports are ones
@@ -46,9 +46,9 @@ class Direction(StrEnum):
 def binomial_distribution(trials: int, probability: float) -> Reals:
     """Returns P(Bin(trials, probability) = j), shape (trials + 1,)."""
     if probability <= 0.0 or probability >= 1.0:
-        law = np.zeros(trials + 1)
-        law[0 if probability <= 0.0 else trials] = 1.0
-        return law
+        distribution = np.zeros(trials + 1)
+        distribution[0 if probability <= 0.0 else trials] = 1.0
+        return distribution
     j = np.arange(trials + 1)
     return _normalised(_log_choose(trials) + j * math.log(probability) + (trials - j) * math.log1p(-probability))
 
@@ -80,28 +80,28 @@ def ones_distribution(
     Raises:
         ConfigurationError: An argument is out of range.
     """
-    reports = cluster_size if reports is None else ranges.whole("reports", reports, least=0)
+    reports = cluster_size if reports is None else check_integer(reports, "reports", least=0)
     flipped = flipped_distribution(
         cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=classes
     )
-    law = np.zeros(reports + 1)
+    distribution = np.zeros(reports + 1)
     inner = np.flatnonzero(flipped > NEGLIGIBLE * flipped.max())
     for end, last in ((0, 0), (cluster_size, reports)):
         if end in inner:
-            law[last] += flipped[end]
+            distribution[last] += flipped[end]
     inner = inner[(inner > 0) & (inner < cluster_size)]
     t = np.arange(reports + 1)
     choose = _log_choose(reports)
     for part in np.array_split(inner, 1 + inner.size * (reports + 1) // 2_000_000):  # at most 16 MB at a time
         share = part / cluster_size
         given = choose + t * np.log(share)[:, None] + (reports - t) * np.log1p(-share)[:, None]
-        law += flipped[part] @ np.exp(given)
-    return np.asarray(law / law.sum())
+        distribution += flipped[part] @ np.exp(given)
+    return np.asarray(distribution / distribution.sum())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TailEvent:
-    """A set of outcomes, chosen before the data, and its probabilities for both neighbours.
+    """An event {T <= t} or {T >= t}, chosen before data are drawn, and its probabilities for both neighbours.
 
     Args:
         ones: k. The neighbours have k and k + 1 ones.
@@ -157,22 +157,22 @@ def best_event(
     """Returns the tail event with the largest expected bound on epsilon for ``trials`` rounds of each neighbour.
 
     Args:
-        cluster_size: s.
-        flip_probability: f.
+        cluster_size: Number of members, s.
+        flip_probability: Probability f that a label is flipped.
         trials: Number of rounds that will be run on each of the two data sets.
         delta: Delta at which epsilon is to be bounded.
         alpha: Allowed error of each of the two Clopper-Pearson ends.
         ones: k. The worst k against the learner is 0 or next to it, or by symmetry s - 1.
         direction: Direction of the event. Default: the one with the larger expected bound, chosen before the data.
-        classes: K.
+        classes: Number of classes, K.
         reports: r. Default: s.
 
     Raises:
         ConfigurationError: An argument is out of range.
     """
-    ranges.whole("trials", trials, least=1)
+    check_integer(trials, "trials", least=1)
     ranges.delta(delta)
-    ranges.whole("ones", ones, least=0, most=cluster_size - 1)
+    check_integer(ones, "ones", least=0, most=cluster_size - 1)
     low, high = (
         ones_distribution(
             cluster_size=cluster_size, ones=k, flip_probability=flip_probability, reports=reports, classes=classes
@@ -210,9 +210,5 @@ def _log_choose(n: int) -> Reals:
 
 
 def _normalised(logs: Reals) -> Reals:
-    law = np.exp(logs)
-    return np.asarray(law / law.sum())
-
-
-binomial_law, flipped_law, ones_law = binomial_distribution, flipped_distribution, ones_distribution
-"""Names of these functions in version 0.1."""
+    distribution = np.exp(logs)
+    return np.asarray(distribution / distribution.sum())

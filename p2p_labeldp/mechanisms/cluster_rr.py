@@ -70,12 +70,11 @@ class ClusterRR:
         check_classes(self.num_classes)
         discrete_laplace.check_scale(self.noise_scale)
         object.__setattr__(self, "floor", floor_of(self.floor, self.num_classes))
-        if self.floor == 0 and check_redraw(self.redraw_probability) < 1:
+        if check_redraw(self.redraw_probability) < 1 and self.floor == 0:
             raise ConfigurationError(
                 f"0 given; above 0 is possible, or 0 with redraw_probability 1, not {self.redraw_probability}",
                 field="floor",
             )
-        check_redraw(self.redraw_probability)
         if isinstance(self.correction, bool) or not (
             0 <= self.correction <= self.redraw_probability and self.correction < 1
         ):
@@ -84,7 +83,7 @@ class ClusterRR:
             )
         if self.single_count and self.num_classes != 2:
             raise ConfigurationError(
-                f"given with {self.num_classes} classes; with 2 classes only, one count determines the other",
+                f"given with {self.num_classes} classes; this option needs exactly 2 classes",
                 field="single_count",
             )
 
@@ -103,22 +102,22 @@ class ClusterRR:
         For K = 2 only one count gets noise, with sigma = 1/e1: the same e1 with less noise.
 
         Args:
-            num_classes: K.
+            num_classes: Number of classes, K.
             epsilon: e1 + e2, 1e-6 to 700.
             floor: tau, 0 to 1/K; at 0 every label is redrawn and e2 is not spent.
             noise_share: e1/epsilon, above 0 and below 1.
             correction: beta.
         """
-        level = just_below(check_level(epsilon))
+        target = just_below(check_level(epsilon))
         check_number(noise_share, "noise_share", above=0, below=1)
         tau = floor_of(floor, check_classes(num_classes))
         single = num_classes == 2
-        scale = discrete_laplace.scale_up((1 if single else 2) / (noise_share * level))
+        scale = discrete_laplace.scale_up((1 if single else 2) / (noise_share * target))
         return cls(
             num_classes=num_classes,
             noise_scale=scale,
             floor=tau,
-            redraw_probability=redraw_for((1.0 - noise_share) * level, float(tau)),
+            redraw_probability=redraw_for((1.0 - noise_share) * target, float(tau)),
             correction=correction,
             single_count=single,
         )
@@ -135,7 +134,8 @@ class ClusterRR:
 
     @property
     def epsilon(self) -> float:
-        """Upper bound at delta = 0, against an adversary that sees the release and knows all other labels."""
+        """Upper bound on epsilon at delta = 0, against an adversary that sees the release and knows all other
+        labels."""
         return self.epsilon_noise + self.epsilon_redraw
 
     @property

@@ -17,10 +17,10 @@ import math
 import random
 from fractions import Fraction
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_number
 
 MAX_SCALE = 10**9
-"""Largest scale, in counts. No cluster has as many members."""
+"""Largest noise scale, in counts. It exceeds the size of any cluster."""
 RESOLUTION = 1 << 40
 """Calculated scales are rounded up to a multiple of 1/RESOLUTION."""
 
@@ -37,10 +37,7 @@ def check_scale(scale: Fraction) -> Fraction:
 def scale_up(scale: float) -> Fraction:
     """Returns the smallest multiple of 2^-40 that is at least ``scale``, so that the noise is never less than
     calculated."""
-    if isinstance(scale, bool) or not 0 < scale <= MAX_SCALE:  # NaN compares false
-        raise ConfigurationError(
-            f"{scale} given; a number above 0 and at most {MAX_SCALE} is possible", field="noise_scale"
-        )
+    check_number(scale, "noise_scale", above=0, most=MAX_SCALE)
     return Fraction(math.ceil(Fraction(scale) * RESOLUTION), RESOLUTION)
 
 
@@ -54,10 +51,10 @@ def draw(scale: Fraction, rng: random.Random) -> int:
     width, step = scale.numerator, scale.denominator
     while True:
         remainder = rng.randrange(width)
-        if not _exponential_coin(remainder, width, rng):
+        if not _bernoulli_exp(remainder, width, rng):
             continue
         runs = 0
-        while _exponential_coin(1, 1, rng):
+        while _bernoulli_exp(1, 1, rng):
             runs += 1
         size = (remainder + width * runs) // step
         negative = rng.getrandbits(1)
@@ -66,18 +63,18 @@ def draw(scale: Fraction, rng: random.Random) -> int:
 
 
 def mass(value: int, scale: Fraction) -> float:
-    """Returns P(value)."""
+    """Returns the probability that noise of this scale equals ``value``."""
     rate = 1.0 / float(scale)
     return math.tanh(rate / 2.0) * math.exp(-rate * abs(value))
 
 
 def variance(scale: Fraction) -> float:
-    """Returns 2 a/(1 - a)^2, in squared counts."""
+    """Returns the variance of the noise, 2 a/(1 - a)^2 with a = e^(-1/scale)."""
     rate = 1.0 / float(scale)
     return 0.5 / math.sinh(rate / 2.0) ** 2 if rate < 1400 else 0.0
 
 
-def _exponential_coin(numerator: int, denominator: int, rng: random.Random) -> bool:
+def _bernoulli_exp(numerator: int, denominator: int, rng: random.Random) -> bool:
     """Returns True with probability e^-x, x = numerator/denominator <= 1.
 
     Events of probability x/1, x/2, ... are drawn until one fails. The result is True if its number is odd.

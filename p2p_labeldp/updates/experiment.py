@@ -18,9 +18,9 @@ from p2p_labeldp import randomness
 from p2p_labeldp.config import Config, Updates, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
-from p2p_labeldp.learning import erm
 from p2p_labeldp.updates import guarantees, masking
 from p2p_labeldp.updates.accounting.epsilon import (
     PeerLedger,
@@ -43,7 +43,7 @@ from p2p_labeldp.updates.engines.masked import MaskedRun
 from p2p_labeldp.updates.mechanisms.masked_average import MaskedAverage
 from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
 from p2p_labeldp.updates.mechanisms.separated import Separated
-from p2p_labeldp.updates.models import regression as models
+from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.regression import Model, Vector
 from p2p_labeldp.updates.protocol.manifest import LARGEST_PARAMETER, MAX_DIMENSION
 from p2p_labeldp.updates.result import Accuracy, FederatedResult
@@ -53,7 +53,7 @@ ROUND_SECONDS, ROUND_SECONDS_A_PEER = 60.0, 0.3
 """Longest duration of a round, in seconds. It is long because a peer that is late on a busy computer would be missing
 in the model. A peer that is gone delays one round only."""
 POLLS_A_SECOND = 200.0
-"""Polls of all peers together, on the engine where polls cost CPU time."""
+"""Target rate of polls of all peers together, per second, on the processes engine, where polls cost CPU time."""
 VIRTUAL_POLL_SECONDS = 0.5
 
 
@@ -94,9 +94,9 @@ class Prepared:
                 f"up to {self.shrunk_share:.3g} of the reports are clipped, which biases averages; updates.projection"
                 f" {safe_projection(self.mechanism):.6g} clips none"
             )
-        budget, level = self.config.updates.budget, self.mechanism.epsilon
-        if PeerLedger(epsilon=level, budget=budget).spent_up:
-            found.append(f"updates.budget {budget:g} is below the {level:g} of one report, so no peer reports")
+        budget, epsilon = self.config.updates.budget, self.mechanism.epsilon
+        if PeerLedger(epsilon=epsilon, budget=budget).spent_up:
+            found.append(f"updates.budget {budget:g} is below the {epsilon:g} of one report, so no peer reports")
         if self.noise.reduced:
             found.append(
                 f"sigma {self.noise.sigma:.4g} is below the {self.noise.honest_sigma:.4g} that a central epsilon of"
@@ -138,7 +138,8 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
         verify=data.verify,
     )
     peers, features = split.train_features.shape
-    model = _model(chosen.model, features=features, classes=len(split.label_space))
+    with renaming_field({"model": "updates.model"}):
+        model = regression.build(chosen.model, features=features, classes=len(split.label_space))
     if engine != "population" and model.dimension > MAX_DIMENSION:
         raise ConfigurationError(
             f"{chosen.model} has {model.dimension} parameters here; peers exchange up to {MAX_DIMENSION}, the"
@@ -221,11 +222,6 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     )
 
 
-def _model(name: str, *, features: int, classes: int) -> Model:
-    with renaming_field({"model": "updates.model"}):
-        return models.build(name, features=features, classes=classes)
-
-
 def _noise(planned: Rounds, chosen: Updates) -> SideBySide:
     try:
         return side_by_side(planned, epsilon=chosen.central_epsilon, delta=chosen.delta, sigma=chosen.sigma)
@@ -240,7 +236,7 @@ def _public_scale(held_out: npt.NDArray[np.float64]) -> tuple[Vector, Vector]:
     return held_out.mean(axis=0), np.where(scale > 0, scale, 1.0)
 
 
-def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _fact: None) -> Trained:
+def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event: None) -> Trained:
     """Runs the rounds.
 
     Args:
@@ -256,10 +252,10 @@ def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _fact:
     if prepared.engine == "population":
         return population.play(prepared.study)
     if prepared.engine == "virtual":
-        played = virtual.play(prepared.study)
-        for fact in played.facts:
-            on_fact(fact)
-        return played
+        result = virtual.play(prepared.study)
+        for event in result.facts:
+            on_fact(event)
+        return result
     from p2p_labeldp.updates.engines import launcher
 
     return launcher.play(prepared.study, on_fact=on_fact)
@@ -290,7 +286,7 @@ def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
         accuracy=Accuracy(
             private=accuracy(prepared, parameters),
             non_private=accuracy(prepared, non_private(prepared)),
-            majority=erm.majority(
+            majority=majority(
                 prepared.split.train_labels, prepared.split.test_labels, label_space=prepared.split.label_space
             ),
             held_out=len(prepared.split.test_labels),
