@@ -2,10 +2,9 @@
 
     python benchmarks/packed_peers.py [--peers 10000] [--per-process 5000] [--slow 1]
 
-Each peer has its own address, key, server and state. Peers use HTTP even within one process. Target: less than 120 s on
-two idle cores, so at most 240 s of CPU time. The phases use three quarters of both cores. On busy cores, where an
-exchange takes more than 1.16 ms, clusters may be too late and abstain. ``--slow 2`` then makes every phase twice as
-long.
+Each peer has its own address, key, server and state. Peers use HTTP even within one process. The phases have their
+default lengths and end early; ``--slow 2`` doubles their deadlines. The floor is the CPU time of as many signed
+requests without any protocol, on all cores and without a pause. The exit status is 1 unless all peers report.
 
 A process verifies each record once for all its peers, so use as many processes as there are cores.
 """
@@ -15,11 +14,13 @@ from __future__ import annotations
 import argparse
 import collections
 import dataclasses
+import os
 import resource
 import sys
 import time
 
 import numpy as np
+from http_cost import signed
 
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
@@ -27,13 +28,12 @@ from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.engines.phase_lengths import phases
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.events import Ended
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 CLUSTER_SIZE = 100
 DEGREE = 4
-TARGET_SECONDS = 120.0
-TARGET_CPU_SECONDS = 240.0
 
 
 def study_of(
@@ -96,16 +96,16 @@ def main() -> int:
     )
     print(f"{len(chosen)} peers, {options.per_process} a process: {dict(outcomes)}")
     exchanges = (played.messages or 0) / 2
-    print(
-        f"{took:.0f} s (target {TARGET_SECONDS:.0f}), {cpu:.0f} s of CPU (target {TARGET_CPU_SECONDS:.0f} for 10,000)"
-    )
+    request = min(event_loop.run(signed(400)) for _ in range(5)) / 1e6
+    floor = exchanges * request / len(os.sched_getaffinity(0))
+    print(f"{took:.0f} s, {cpu:.0f} s of CPU; floor {floor:.0f} s at {1000 * request:.2f} ms a signed request")
     print(
         f"a peer: {1000 * cpu / len(chosen):.1f} ms, {exchanges / len(chosen):.1f} exchanges of"
         f" {1000 * cpu / exchanges:.2f} ms"
     )
     print(f"phases { ({name: round(value, 1) for name, value in played.seconds.items()}) }")
     whole = outcomes == {"reported": len(chosen)}
-    return 0 if whole and took < TARGET_SECONDS and cpu < TARGET_CPU_SECONDS else 1
+    return 0 if whole else 1
 
 
 if __name__ == "__main__":

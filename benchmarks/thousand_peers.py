@@ -2,9 +2,8 @@
 
     python benchmarks/thousand_peers.py [--peers 1000]
 
-Target on two idle cores: all peers report within 90 s, each with less than 10 MB of private memory. (VmRSS would also
-count memory that forked processes share.) The phases are as short as two cores allow; the default phases are longer,
-for busy computers.
+The round has default settings. Memory is the private memory of each process: VmRSS would also count what forked
+processes share. Reading it takes CPU time, so ``rounds.py 1000`` gives the better time.
 """
 
 from __future__ import annotations
@@ -20,16 +19,8 @@ import threading
 import time
 from pathlib import Path
 
-SETTINGS = {
-    "data.name": "synthetic",
-    "clusters.count": 25,
-    "network.gossip_period": 3.2,
-    "exchange.deadlines.join": 36,
-    "exchange.deadlines.exchange": 16,
-    "exchange.deadlines.closing": 16,
-    "exchange.deadlines.report": 4,
-}
-LOOK_SECONDS = 40.0, 60.0, 76.0  # seconds after the start: late in each phase
+SETTINGS = {"data.name": "synthetic", "clusters.count": 25}
+LOOK_SECONDS = 30.0, 55.0  # after the start: while joining, and around the end of the exchange
 
 
 def private_kilobytes() -> list[int]:

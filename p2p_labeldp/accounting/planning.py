@@ -243,10 +243,11 @@ def plan_rosters(
     keys = {size: (size, holding_minimum(size, tolerated_loss), target, classes) for size in sizes}
     for size in keys:
         roster_delta(size)  # refuses a cluster of one
-    missing = sorted(key for key in keys.values() if key not in _plans)
+    flips = {key: flip for key in keys.values() if (flip := _plans.get(key)) is not None}
+    missing = sorted(key for key in keys.values() if key not in flips)
     if missing:
         together = [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]
-        flips = dict(zip(together, _flips_of_two_classes(together, target), strict=True)) if together else {}
+        flips |= dict(zip(together, _flips_of_two_classes(together, target), strict=True)) if together else {}
         for key in missing:
             if key not in flips:
                 size, holding = key[:2]
@@ -259,7 +260,7 @@ def plan_rosters(
             size=size,
             delta=roster_delta(size),
             holding_minimum=keys[size][1],
-            flip_probability=_plans[keys[size]],
+            flip_probability=flips[keys[size]],
             num_classes=classes,
         )
         for size in sizes

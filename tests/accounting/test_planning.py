@@ -170,3 +170,9 @@ def test_the_profile_of_a_roster_above_1000_members_agrees_with_its_plan():
     plan = planning.plan_roster(1500, 1.0, 0.05)
     found = planning.roster_profile(1500, plan.holding_minimum, plan.flip_probability, 1.0)
     assert 0.9 * plan.delta < found <= plan.delta
+
+
+def test_a_cached_plan_is_returned_by_the_call_that_overflows_the_cache(monkeypatch):
+    monkeypatch.setattr(planning, "KEPT_PLANS", 1)
+    (first,) = planning.plan_rosters([10], 1.0625, 0.05)
+    assert planning.plan_rosters([10, 11], 1.0625, 0.05)[0] == first
