@@ -6,11 +6,12 @@ trains on these reports.
 
 The folders, from the bottom up; a module imports only from the lines above its own:
 
-- ``errors``, ``json_text``: exceptions and range checks; JSON with infinity
-- ``labels``, ``randomness``, ``events``: classes and examples; all random numbers; everything that a round records
-- ``config``, ``crypto``, ``mechanisms``: configuration files; keys, signatures, encryption; mechanisms for labels
-- ``data``, ``accounting``, ``learning``, ``auditing``: data sets and users' tables; upper bounds of epsilon; models;
-  lower bounds of epsilon from observed rounds
+- ``errors``: exceptions and range checks
+- ``randomness``, ``events``: all random numbers; everything that a round records
+- ``config``, ``crypto``, ``data``, ``mechanisms``: configuration files; keys, signatures, encryption; examples, data
+  sets and users' tables; mechanisms for labels
+- ``accounting``, ``learning``, ``auditing``: upper bounds of epsilon; models; lower bounds of epsilon from observed
+  rounds
 - ``protocol``: the state machines of peers and learner, without I/O
 - ``network``: sockets, clocks and disks
 - ``engines``, ``results``: three ways to run a round; its result and signed statement

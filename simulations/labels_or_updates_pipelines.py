@@ -15,8 +15,8 @@ from labels_or_updates_people import Integers, People, Reals, generator
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.accounting.planning import least_flip
 from p2p_labeldp.data import clustering
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.engines import population
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning import erm
 from p2p_labeldp.updates.accounting.epsilon import Rounds
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2

@@ -25,8 +25,8 @@ from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
+    from p2p_labeldp.data.labels import Example, LabelSpace
     from p2p_labeldp.events import Ended, Event
-    from p2p_labeldp.labels import Example, LabelSpace
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.network.tls import Tls
@@ -292,7 +292,7 @@ def _sentence(ended: Ended) -> str:
 
 def label_space_of(classes: str) -> LabelSpace:
     """Parses the option ``--classes``."""
-    from p2p_labeldp.labels import LabelSpace
+    from p2p_labeldp.data.labels import LabelSpace
 
     with renaming_field({"label space": "--classes"}):
         return LabelSpace(classes=tuple(name.strip() for name in classes.split(",")))
@@ -309,8 +309,8 @@ def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Exampl
     Raises:
         ConfigurationError: The file cannot be read or has no such example. The message never contains the label.
     """
+    from p2p_labeldp.data.labels import Example
     from p2p_labeldp.deployment.shard import read_content
-    from p2p_labeldp.labels import Example
 
     content = read_content(file, field="EXAMPLE")
     if content.label not in label_space.classes:

@@ -89,7 +89,7 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pe
     from p2p_labeldp.cli.options.peer_address import address_of
     from p2p_labeldp.cli.options.policy import policy_of
     from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.labels import Example, LabelSpace
+    from p2p_labeldp.data.labels import Example, LabelSpace
     from p2p_labeldp.network import store
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.protocol.address import parse_place

@@ -1,3 +1,3 @@
-"""Data sets, users' tables, clustering, and the initial peer graph."""
+"""Classes and examples, data sets, users' tables, clustering, and the initial peer graph."""
 
 from __future__ import annotations

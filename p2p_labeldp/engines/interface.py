@@ -16,8 +16,8 @@ import numpy.typing as npt
 from msgspec import Meta
 
 from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Event
-from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.policy import Policy

@@ -15,8 +15,8 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning.dp_sgd import check_examples
 from p2p_labeldp.randomness import Stream
 

@@ -17,8 +17,8 @@ from msgspec import Meta
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.crypto.sealing import check_public
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
-from p2p_labeldp.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash

@@ -1,6 +1,7 @@
 """Result of a run, its guarantees, and a signed statement.
 
 - ``result``: the result and its JSON form
+- ``json_text``: JSON in which an infinite epsilon is the text "inf"
 - ``round_guarantees``: guarantee of each cluster, and against each adversary
 - ``central_mechanisms``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
 - ``site_views``: guarantees of a study among sites

@@ -24,9 +24,9 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp import json_text
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Name, Outcome
+from p2p_labeldp.results import json_text
 from p2p_labeldp.results.verdict import Verdict
 
 

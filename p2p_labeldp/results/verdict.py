@@ -15,7 +15,7 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.labels import LabelSpace
+from p2p_labeldp.data.labels import LabelSpace
 
 Labels = npt.NDArray[np.integer[Any]]
 

@@ -21,8 +21,8 @@ import msgspec
 
 from p2p_labeldp.crypto.identity import derive_seed
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError, LabelAlreadyReleased
-from p2p_labeldp.labels import Example
 from p2p_labeldp.network import durable_files
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.randomness import Secret

@@ -13,8 +13,8 @@ import msgspec
 from msgspec import Meta
 
 from p2p_labeldp.config.sections import ModelName
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.protocol.address import parse_place
 
 MAX_SITES = 64  # a roll call has a call for each pair of sites

@@ -7,11 +7,11 @@ import math
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.labels import Example
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import Example
 from p2p_labeldp.sites.study import Study
 
 FIELD = "data.csv"  # as in the errors of the table's reader

@@ -23,10 +23,10 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import UNIFORM_RR, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.data import clustering
+from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import PUBLIC_SEED, central_release, suggested_clusters
-from p2p_labeldp.labels import MAX_CLASSES
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR

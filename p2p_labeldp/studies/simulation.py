@@ -15,9 +15,9 @@ from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.mechanisms.masked_feature_sums import squared_sensitivity
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import feature_sums

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import msgspec
 
-from p2p_labeldp import json_text
+from p2p_labeldp.results import json_text
 
 
 class Accuracy(msgspec.Struct, frozen=True, kw_only=True):

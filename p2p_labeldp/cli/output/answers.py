@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp import json_text
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, UnsupportedComposition, renaming_field
+from p2p_labeldp.results import json_text
 
 if TYPE_CHECKING:
     from rich.console import RenderableType

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.labels import LabelSpace
+from p2p_labeldp.data.labels import LabelSpace
 
 _SITES, _DIMENSIONS, _RARE = 15, 8, 0.05
 

@@ -11,8 +11,8 @@ from p2p_labeldp.data.datasets import catalogue, formats
 from p2p_labeldp.data.datasets.catalogue import DataFile, ImageSet
 from p2p_labeldp.data.datasets.formats import Bytes
 from p2p_labeldp.data.datasets.local_files import FileState, Found, data_directory, look
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

@@ -13,8 +13,8 @@ from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.data.datasets.images import read_images
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.randomness import Stream
 
 SYNTHETIC_PEERS = 1000

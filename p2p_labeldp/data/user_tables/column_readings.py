@@ -17,13 +17,13 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER, number, signs
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 
 MISSING = frozenset({
     *("", "na", "n/a", "nan", "null", "?", ".", "-", "--"),

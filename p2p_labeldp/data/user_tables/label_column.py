@@ -14,13 +14,13 @@ from dataclasses import dataclass, field
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.column_readings import MISSING
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, short
 from p2p_labeldp.data.user_tables.spellings import abbreviated, folded, merged, mistyped
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.labels import MAX_CLASSES, LabelSpace
 
 MAX_MISSING = 0.3
 MAX_READ = 20  # classes read from a column; more are a measurement, or must be given

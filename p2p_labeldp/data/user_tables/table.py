@@ -12,6 +12,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns, label_column, table_files
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_column, column_choices
@@ -20,7 +21,6 @@ from p2p_labeldp.data.user_tables.findings import FIELD, ColumnSummary, Finding,
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.randomness import Stream
 
 NAME = "own data"

@@ -10,9 +10,9 @@ from collections.abc import Iterable
 from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Outcome, Reason, Rejected
-from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import dissemination

@@ -26,8 +26,8 @@ from collections.abc import Mapping
 from enum import Enum, auto
 
 from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.data.labels import Example
 from p2p_labeldp.events import Flipped, Name
-from p2p_labeldp.labels import Example
 from p2p_labeldp.mechanisms import randomized_response, resampling
 from p2p_labeldp.protocol.machine import after
 from p2p_labeldp.protocol.messages import Answer, Ask, Refusal

@@ -24,9 +24,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Event, Outcome, Ready, Reason
-from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.resampling import Exchange

@@ -20,9 +20,9 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Ended, Name, Outcome, Reason, Rejected
-from p2p_labeldp.labels import Example
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords

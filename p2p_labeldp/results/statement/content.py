@@ -16,11 +16,12 @@ from typing import Any, Literal
 
 import msgspec
 
-from p2p_labeldp import config, json_text
+from p2p_labeldp import config
 from p2p_labeldp.crypto import envelope
 from p2p_labeldp.crypto.identity import PUBLIC_BYTES, SIGNATURE_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.results import json_text
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import ViewResult
 

@@ -13,8 +13,8 @@ from itertools import zip_longest
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
+from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
-from p2p_labeldp.labels import MAX_CLASSES
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, feature_sums, masked_rounds, round_guarantees, site_views

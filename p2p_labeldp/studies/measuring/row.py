@@ -7,8 +7,8 @@ from typing import Any
 
 import msgspec
 
-from p2p_labeldp import json_text
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.results import json_text
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
