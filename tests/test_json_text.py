@@ -5,7 +5,7 @@ import math
 
 import pytest
 
-from p2p_labeldp import json_text
+from p2p_labeldp.results import json_text
 
 
 def test_infinities_are_written_as_text_at_any_depth():

@@ -4,8 +4,8 @@ import numpy as np
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.engines import population, virtual
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning import erm
 from p2p_labeldp.protocol.roster import plan_for
 

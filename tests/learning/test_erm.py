@@ -10,8 +10,8 @@ import pytest
 from p2p_labeldp import config
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets.split import majority
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning import erm
 
 TWO = LabelSpace(classes=("a", "b"))

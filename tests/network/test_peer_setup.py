@@ -6,10 +6,10 @@ import pytest
 from protocol.little_round import CLASSES, LEARNER_ADDRESS, OPENED, Hand, committed, example, keys, peer
 
 from p2p_labeldp import randomness
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Flipped, Outcome, Reason
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.stored_events import EndedIn, ReportedAs
 

@@ -21,8 +21,8 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason, Rejected
-from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.network import host
 from p2p_labeldp.network import learner as learner_process
 from p2p_labeldp.network import peers as peer_process

@@ -7,8 +7,8 @@ import msgspec
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Answered, Ended, Flipped
-from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.address import Address

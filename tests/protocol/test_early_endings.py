@@ -251,11 +251,11 @@ def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_
     assert [made(members=members)[1].exchange - 1 for members in (10, 1000, 10_000)] == [6, 10, 30]
 
 
-@pytest.mark.parametrize(("local", "seconds"), [(True, 15), (False, 24)])
-def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, local, seconds):
+@pytest.mark.parametrize(("local", "took", "seconds"), [(True, 3, 9), (True, 7, 12), (True, 10, 15), (False, 10, 24)])
+def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, local, took, seconds):
     parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
     opened = replace(parties.opened, manifest=msgspec.structs.replace(parties.opened.manifest, study=local))
-    _, ends = timetable.make(opened, now=1.0, delivery=8.0, acceptance=10.0, keys=parties.learner_keys)
+    _, ends = timetable.make(opened, now=1.0, delivery=0.8 * took, acceptance=took, keys=parties.learner_keys)
     assert ends.exchange - 1 == seconds
 
 

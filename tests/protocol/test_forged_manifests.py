@@ -11,9 +11,9 @@ import pytest
 
 from p2p_labeldp.crypto import envelope as envelopes
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.events import Accepted, Answered, Asked, Outcome, Reason, Rejected
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.admission import enrol

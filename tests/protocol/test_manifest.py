@@ -6,9 +6,9 @@ import msgspec
 import pytest
 from altering import altered
 
+from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
 from p2p_labeldp.events import Outcome, Reason, Rejected
-from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.manifest import Deadlines, open_manifest, sign
 from p2p_labeldp.protocol.messages import Ask, Digest, Offer, Refusal, Topic

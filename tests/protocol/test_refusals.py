@@ -11,8 +11,8 @@ from unittest import mock
 
 import pytest
 
+from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Rejected
-from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Masking

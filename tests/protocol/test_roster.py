@@ -7,9 +7,9 @@ import pytest
 from altering import altered
 
 from p2p_labeldp.accounting import planning
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ClusterTooSmall, MalformedMessage, PrivacyError, RosterMismatch
 from p2p_labeldp.events import Committed, Ended, Gathered, Outcome, Reason, Rejected
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.messages import Ask, Digest, GetRoster, Refusal, RosterReply

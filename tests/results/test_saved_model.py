@@ -5,9 +5,9 @@ import json
 import numpy as np
 import pytest
 
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn, TableReading
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning import erm
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import Noisy

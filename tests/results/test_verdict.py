@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from sklearn.linear_model import LogisticRegression
 
-from p2p_labeldp.labels import LabelSpace
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.results.verdict import Usefulness, commonest_class, verdict_of
 
 FLIP = 0.03

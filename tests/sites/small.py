@@ -13,7 +13,7 @@ from unittest import mock
 from free_ports import free_ports
 
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.labels import Example
+from p2p_labeldp.data.labels import Example
 from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place

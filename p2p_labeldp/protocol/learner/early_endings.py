@@ -23,7 +23,7 @@ SEND_SECONDS = 10.0
 # Pause before a message is repeated, in gossip periods. A roster must list every member that a peer has known for half
 # a period. After a longer pause, this includes the members that the peer learned of just after the first message.
 AGAIN_PERIODS = 0.6
-MAX_AGAIN_SECONDS = 2.0  # the gossip period of a large local run is almost a minute
+MAX_AGAIN_SECONDS = 1.0  # the gossip period of a large local run is almost a minute
 MAX_PENDING = 512  # messages without a reply; further ones would time out while they wait for a connection
 PROMPT_SHARE = 0.9  # of the members, whose speed counts; the last ones have mostly waited for a repeated message
 DELIVERY_ALARM, TIMETABLE_ALARM = "deliver", "timetable"

@@ -22,9 +22,9 @@ from protocol.little_round import (
     roster,
 )
 
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.events import Answered, Asked, Flipped, Outcome, Reason, Rejected
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.effects import Persist
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Refusal, Topic
