@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 
 def smallest(holds: Callable[[float], bool], low: float, high: float, *, precision: float) -> float:
-    """Returns the value from which the monotone condition ``holds`` is true, rounded up by the relative ``precision``.
+    """Returns the smallest value that meets the monotone condition ``holds``, rounded up by a relative ``precision``.
 
     The condition must be false at ``low`` and true at ``high``.
     """

@@ -189,9 +189,9 @@ def is_exact(coalition: Coalition) -> bool:
 
 
 def occupancy(draws: int, cells: int, marked: int) -> Floats:
-    """Returns the distribution of the number u of marked cells that uniform draws over all cells hit.
+    """Returns the distribution of the number u of marked bins that are hit, for u = 0 .. min(draws, marked).
 
-    The entries are for u = 0 .. min(draws, marked).
+    Each draw hits one of ``cells`` bins uniformly, and ``marked`` of these bins are marked.
     """
     distribution = np.zeros(min(draws, marked) + 1)
     distribution[0] = 1.0
@@ -204,9 +204,9 @@ def occupancy(draws: int, cells: int, marked: int) -> Floats:
 
 
 def _unseen_exactly(coalition: Coalition, epsilon: float) -> float:
-    """Returns the exact delta given that no colluder selected the victim: the sum over u, j, a, c and n.
+    """Returns the exact delta given that no colluder selected the victim, by the sum in the module docstring.
 
-    It is maximised over all labels, which by symmetry covers both directions.
+    Delta is maximised over all true labels, which by symmetry covers both directions.
     """
     f, h = coalition.flip_probability, coalition.honest - 1
     total = coalition.honest if coalition.query_logs else coalition.cluster_size
@@ -250,9 +250,10 @@ def _report_counts(coalition: Coalition) -> list[tuple[int, float]]:
 
 
 def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: float) -> Floats:
-    """Returns the hockey-stick divergence of T ~ Bin(reports, (known + m)/total) in direction ``add``.
+    """Returns the hockey-stick divergence of the number T of reports with label 1, in direction ``add``.
 
-    There is one entry for each number of true ones among the other members of the pool.
+    T ~ Bin(reports, (known + m)/total), where m flipped labels of the pool are 1. The result has an entry for each
+    possible number of the pool's other members with true label 1.
     """
     by_share = pmf_by_share(reports, total, (known, known + pool.size), (0, reports), LOG_SCALE)
     rows = []
@@ -269,7 +270,10 @@ def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: floa
 
 @lru_cache(maxsize=64)
 def _hypergeometric(people: int, drawn: int) -> Floats:
-    """Returns P(j ones among ``drawn`` of ``people``), row = ones among all, column j = 0 .. drawn."""
+    """Returns a table of hypergeometric probabilities for a sample of ``drawn`` out of ``people`` members.
+
+    Entry [k, j] is the probability that j = 0 .. drawn sampled members have label 1, if k members have it in total.
+    """
     table = np.zeros((people + 1, drawn + 1))
     whole = math.comb(people, drawn)
     for ones in range(people + 1):
@@ -299,10 +303,10 @@ def not_hit(coalition: Coalition) -> tuple[int, int, float]:
 
 
 def _most_hit(coalition: Coalition) -> tuple[int, float]:
-    """Returns an upper bound on the number of other honest members hit, and the probability that it is exceeded.
+    """Returns a bound on how many other honest members the colluders select, and the probability of exceeding it.
 
-    For many draws it uses Bernstein's inequality, which holds for occupied cells: they are negatively associated
-    (Dubhashi, Ranjan, "Balls and bins", 1998).
+    For many draws it uses Bernstein's inequality. This is valid because the events "member i is selected" are
+    negatively associated (Dubhashi, Ranjan, "Balls and bins", 1998).
     """
     cells, marked = coalition.cluster_size - 1, coalition.honest - 1
     if coalition.draws > MANY_DRAWS:
@@ -329,6 +333,10 @@ def _inverse(coalition: Coalition, pool: int, reports: int) -> Callable[[float],
 
 
 def _cluster(coalition: Coalition, pool: int, reports: int) -> Cluster:
-    """Returns a two-class cluster. A coalition's epsilon evaluates it several times, so its work limit is lower."""
+    """Returns the two-class ``Cluster`` to evaluate for ``pool`` members and ``reports`` reports.
+
+    With colluders, the search for epsilon evaluates the cluster several times. So a shuffle, which gives a cheaper
+    upper bound, replaces resampling at a third of the usual work limit.
+    """
     cluster = Cluster(pool=pool, reports=reports, flip_probability=coalition.flip_probability)
     return exact_loss.narrow(cluster, exact_loss.MOST_COUNTS / 3) if coalition.colluders else cluster

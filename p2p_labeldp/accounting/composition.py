@@ -76,7 +76,8 @@ def fresh_rounds_epsilon(
     local = local_epsilon(cluster.flip_probability)
     if count * local > MAX_LOSS:
         raise ConfigurationError(
-            f"{count} given; 1 to {int(MAX_LOSS / local)} are possible with fresh flips at this probability",
+            f"{count} given; at this flip probability, at most {int(MAX_LOSS / local)} rounds with fresh flips"
+            " can be accounted for",
             field="rounds",
         )
     if count >= MANY_ROUNDS or not privacy_profile.is_affordable(cluster):
@@ -113,7 +114,9 @@ def loss_distribution(
     """
     size = check_count(cluster_size, "cluster_size")
     if not 0 <= ones < size:
-        raise UnsupportedComposition(f"{ones} of the other {size - 1} members can't be ones")
+        raise UnsupportedComposition(
+            f"ones={ones} given; the number of other members with label 1 must be 0 to {size - 1}"
+        )
     pair = mixture_pair(
         Mixture(
             ones=ones,

@@ -61,7 +61,7 @@ class _Search:
         self._unlike = np.ones_like(size)  # see ``roster_blocks.deltas_of_pools``
 
     def interpolate(self, solved: Ints) -> None:
-        """Takes guesses for all sizes from those of ``solved``."""
+        """Sets the starting guesses of all roster sizes by interpolating the results at the indices ``solved``."""
         at = np.log(self._size)
         self._guess = np.interp(at, at[solved], np.log(numbers(self.holds[solved])))
         self._pool = np.rint(np.interp(at, at[solved], self._pool[solved] / self._size[solved]) * self._size).astype(
@@ -95,7 +95,10 @@ class _Search:
         return np.array([added_delta(*roster, self._epsilon) for roster in rosters])
 
     def _solve_hardest(self, chosen: Ints, reach: Ints, *, wide: bool) -> None:
-        """Sets ``holds`` to the smallest grid index at which the hardest pool meets delta, and ``fails`` one below."""
+        """Finds the smallest flip probability at which the worst known pool of each ``chosen`` roster meets delta.
+
+        Stores its grid index in ``holds``, and the index below it in ``fails``.
+        """
         chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
         last_log, last_gap = np.full((2, len(self._slope)), np.nan)
         turn = 0
@@ -120,7 +123,10 @@ class _Search:
             chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
 
     def _gap(self, chosen: Ints, flip: Floats, reach: Ints, *, wide: bool) -> Floats:
-        """Moves to the hardest of a few pools near the current one, and returns its ln(delta/target)."""
+        """Tries a few pool sizes per roster, stores the size with the largest delta, and returns ln(delta/target).
+
+        The sizes are within ``reach`` of the stored pool size, or spread widely if ``wide`` is set.
+        """
         lowest, size = self._lowest[chosen, None], self._size[chosen, None]
         if wide:
             pools = lowest + ((size - lowest) * WIDE).astype(np.int64)

@@ -50,7 +50,7 @@ def epsilon(at: float, *, squared_norm: int, honest: int, share_variance: int, n
 
 
 def share_variance(*, epsilon: float, delta: float, squared_norm: int, honest: int, numbers: int) -> int:
-    """Returns the smallest variance of a share that gives this guarantee."""
+    """Returns the smallest variance of a member's noise share at which the sum is (epsilon, delta)-private."""
     tau = numbers * SLACK
     mu = gaussian.largest_mu(epsilon - 2 * tau, delta * math.exp(-tau))
     return variance_for(math.sqrt(squared_norm) / mu, honest=honest)

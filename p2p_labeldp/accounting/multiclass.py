@@ -71,7 +71,7 @@ class Classes:
 
     @property
     def other(self) -> float:
-        """q, the probability of each other label."""
+        """Probability q = f/(K-1) that a member outputs one particular class other than its true label."""
         return self.flip_probability / (self.num_classes - 1)
 
     @property
@@ -132,7 +132,8 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
     widest = np.ptp(window(last, last / 2, last / 2, last / 4, TAIL)) + 2
     if (last - first + 1) * widest > MAX_OUTCOMES:
         raise ConfigurationError(
-            f"{others + 1} given; the shuffle bound needs too much memory at this flip; use smaller clusters",
+            f"{others + 1} given; the shuffle bound needs too much memory at this flip probability;"
+            " use smaller clusters",
             field="cluster_size",
         )
     weights = pmf(others, min(1.0, hiding), first, last) * mass
@@ -146,7 +147,11 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
 
 
 def resampled_bound(classes: Classes) -> Pair:
-    """The two distributions of the certified bound, cell by cell. If a cell is too large, those of a permutation."""
+    """Returns two distributions whose hockey-stick divergence is a certified bound on the delta of resampling.
+
+    They are built from one table for each interval of the number of members that output a fair bit. If a table would be
+    too large, the distributions of a shuffle are returned instead.
+    """
     s, q, flip = classes.cluster_size, classes.other, classes.pair_flip
     r = s if classes.reports is None else classes.reports
     left, right = [], []
@@ -171,9 +176,10 @@ def resampled_bound(classes: Classes) -> Pair:
 
 
 def three_categories(classes: Classes) -> Pair:
-    """Returns the two distributions of (N, T_a) if all other members have a third label. Exact for K = 3.
+    """Returns the distributions of the reports if the victim's label is a or b and all others have a third label.
 
-    All labels other than the victim's candidates a and b are merged into one category.
+    An outcome is (N, T_a): N reports have label a or b, and T_a have label a. All other labels are merged into one
+    category, which is exact for three classes.
     """
     s, q, flip, mass = classes.cluster_size, classes.other, classes.pair_flip, classes.pair_mass
     r = s if classes.reports is None else classes.reports
@@ -227,7 +233,7 @@ def _without_victim(n: int, reports: int) -> Floats:
 
 
 def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:
-    """Groups N ~ Bin(r, share) into cells of ``width`` values. Returns (largest N, probability) of each, ascending."""
+    """Splits Bin(r, share) into intervals of ``width`` values. Returns their (upper end, probability), ascending."""
     mean = r * min(1.0, share)
     first, last = window(r, mean, mean, mean * (1 - min(1.0, share)), TAIL)
     distribution = pmf(r, min(1.0, share), first, last)
@@ -238,7 +244,7 @@ def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:
 
 
 def _cell_width(s: int, r: int, first: int, last: int) -> int:
-    """Returns the width of the cells of n and N at which the work stays within ``CELL_WORK``."""
+    """Returns how many consecutive counts ``resampled_bound`` must group to keep its work within ``CELL_WORK``."""
     reports = r * (last + 1) / s
     steps = 4 * half_width(reports, TAIL)  # each step of N touches every entry about four times
     work = (last - first + 1) * steps * min(last + 1, 2 * half_width(last / 4, TAIL)) * reports

@@ -63,7 +63,7 @@ LARGEST_EXPONENT = 600.0  # e to this power is a double
 
 @lru_cache(maxsize=1)
 def _grid() -> npt.NDArray[np.int64]:
-    """Returns the cell boundaries: all integers up to ``FINE``, then relative steps of 1/``FINE`` up to 10^9."""
+    """Returns boundaries for grouping counts: all integers to ``FINE``, then relative steps of 1/``FINE`` to 10^9."""
     points = list(range(FINE + 1))
     while points[-1] < 10**9:
         points.append(points[-1] + max(1, points[-1] // FINE))
@@ -72,9 +72,9 @@ def _grid() -> npt.NDArray[np.int64]:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _BitSums:
-    """Distributions of the ones among n fair bits and the victim's bit, and of T for each N of ``tops``.
+    """Distributions of the sum of n fair bits and the victim's bit, and of the sum of N draws from these bits.
 
-    Each distribution is given for the victim's bit 0 and for its bit 1, and padded with zeros.
+    ``tops`` has the values of N. Each distribution is given for the victim's bit 0 and 1, and padded with zeros.
     """
 
     sums: tuple[Floats, Floats]
@@ -83,7 +83,7 @@ class _BitSums:
     """Shape (len(tops), largest N + 1)."""
 
     def divergences(self, wrong: float, exp_epsilon: float) -> tuple[Floats, float]:
-        """Returns D(n, N) for N in ``tops``, shape (len(tops),), and D(n, inf)."""
+        """Returns the hockey-stick divergence for each number of reports in ``tops``, and for unlimited reports."""
         whole = float(_divergence(*self.sums, wrong, exp_epsilon))
         if not self.tops.size:
             return np.zeros(0), whole
@@ -116,7 +116,7 @@ def _bit_sums(n: int) -> _BitSums:
 
 
 def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> Floats:
-    """Distribution of T for each N of ``tops``: T ~ Bin(N, share), and each share has its weight. All are below 1.
+    """Returns, for each N in ``tops``, the weighted mixture of T ~ Bin(N, share) over ``shares``, which are below 1.
 
     P(T = t) = C(N, t) sum over shares of weight (share/(1-share))^t (1-share)^N: a product of two matrices, one for t
     and one for N. Each row is scaled by its largest factor at the smallest N, so that no number overflows.
@@ -154,7 +154,7 @@ class ClassRoster:
         return self.failing_pool(flip_probability, epsilon, delta) is None
 
     def failing_pool(self, flip_probability: float, epsilon: float, delta: float) -> int | None:
-        """Returns the pool with the largest bound if that is above ``delta``, otherwise None."""
+        """Returns the pool size with the largest bound on delta, or None if no bound exceeds ``delta``."""
         bounds = _pool_bounds(self, flip_probability, epsilon)
         if bounds.local <= delta:
             return None
@@ -181,7 +181,10 @@ class ClassRoster:
         return self.hit * bounds.local + (1 - self.hit) * bound + bounds.added
 
     def _worst(self, bounds: _PoolBounds, enough: float) -> tuple[float, int]:
-        """Returns the largest bound of a pool, and that pool. Stops early if a bound for all is at most ``enough``."""
+        """Returns the largest bound on delta over all pool sizes, and the pool size that has it.
+
+        Stops early, with a looser bound, once it is certain that no pool size exceeds ``enough``.
+        """
         blocks = [(-bounds.bound(1, self.size), 1, self.size)]
         while True:
             bound, first, last = heapq.heappop(blocks)
@@ -212,9 +215,10 @@ class _PoolBounds:
         self._tables: dict[tuple[int, int], tuple[npt.NDArray[np.int64], Floats, Floats]] = {}
 
     def bound(self, first: int, last: int) -> float:
-        """Returns a bound on delta for all pools ``first`` .. ``last``, at most the local delta.
+        """Returns a bound on delta that holds for every pool size ``first`` .. ``last``.
 
-        It includes the probability that enough members hold an answer.
+        Outcomes in which too few members hold an answer cost nothing. So the bound is at most the local delta times the
+        probability that enough members hold an answer.
         """
         reports = list(self._reports(last))
         held = math.fsum(weight for _, weight in reports) + TAIL
@@ -229,9 +233,10 @@ class _PoolBounds:
         return min(found, held * self.local)
 
     def _reports(self, pool: int) -> Iterator[tuple[int, float]]:
-        """Yields (largest r, probability) for each cell of the number of reports r ~ Bin(s, pool/s).
+        """Groups the possible numbers of reports into intervals, and yields (upper end, probability) for each.
 
-        The cells cover r from h up to where the upper tail is negligible.
+        If ``pool`` of s members answer, the number of reports is Bin(s, pool/s). The intervals run from the roster's
+        minimum number of answers to where the upper tail is negligible.
         """
         size, least = self._roster.size, self._roster.holding
         mean = pool
@@ -244,9 +249,10 @@ class _PoolBounds:
                 yield least + min(start + width, distribution.size) - 1, weight
 
     def _fair_bit_cells(self, least: int, most: int) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Floats]:
-        """Returns the first value, last value and probability of each cell of n, the number of fair bits.
+        """Groups the number of members that output a fair bit into intervals; returns starts, ends and probabilities.
 
-        The probabilities are those of Bin(least, 2q). The cells extend to the upper tail of Bin(most, 2q).
+        A member outputs a fair bit with probability 2q. The probabilities are those of Bin(least, 2q), and the
+        intervals extend to the upper tail of Bin(most, 2q).
         """
         spread = self._hiding * (1 - self._hiding)
         bottom = max(0, math.floor(least * self._hiding - half_width(least * spread, TAIL)))
@@ -261,7 +267,11 @@ class _PoolBounds:
         return starts, ends, np.add.reduceat(distribution, starts - starts[0])
 
     def _means(self, low: npt.NDArray[np.int64], shares: Floats, reports: list[tuple[int, float]]) -> Floats:
-        """Returns the expected divergence D for each cell of n, over N ~ Bin(r, share) and the (r, weight) pairs."""
+        """Returns the expected hockey-stick divergence for each number of fair-bit members in ``low``.
+
+        Of r reports, Bin(r, share) come from these members or the victim. The expectation over this number is summed
+        over the (r, weight) pairs in ``reports``.
+        """
         tops, values, whole = self._table(low)
         means = whole * math.fsum(weight for _, weight in reports)
         exact = len(tops)
@@ -273,8 +283,9 @@ class _PoolBounds:
         return means
 
     def _table(self, low: npt.NDArray[np.int64]) -> tuple[npt.NDArray[np.int64], Floats, Floats]:
-        """Returns the tabulated N, the divergences D(n, N), and D(n, inf) for the values n in ``low``.
+        """Returns tables of the hockey-stick divergence, with a row for each number n of fair bits in ``low``.
 
+        The arrays are: numbers of reports, the divergences at these numbers, and the divergence for unlimited reports.
         The first two have rows only for n <= ``LARGEST_N``. Short rows repeat their last entry.
         """
         key = (int(low[0]), int(low[-1]))

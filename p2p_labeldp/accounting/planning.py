@@ -322,5 +322,5 @@ def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:
 
 
 def next_flip(flip_probability: float, num_classes: int = 2) -> float:
-    """Returns the next larger number of five significant digits, at most (K-1)/K."""
+    """Returns the next larger flip probability with five significant digits, at most (K-1)/K for K classes."""
     return min(largest_flip(num_classes), number(step_of(flip_probability) + 1))

@@ -70,7 +70,7 @@ def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) ->
 
 
 def _usual_pool(roster: ClassRoster) -> int:
-    """Returns the pool that is often the hardest: slightly more members than must have an answer."""
+    """Returns the pool size that often has the largest delta: slightly above the minimum number of answers."""
     return roster.holding + (roster.size - roster.holding) // 4
 
 
@@ -86,13 +86,13 @@ def _least_step(
     """Returns the smallest grid step within ``between`` at which all pools meet the target.
 
     Args:
-        value: Value of each step; it grows.
-        step_of: Its inverse, rounded.
+        value: Increasing function from a grid step to the flip probability or epsilon at that step.
+        step_of: Inverse of ``value``, rounded.
         between: A step that fails, and a larger one that holds.
-        guess: First value.
+        guess: Value to try first.
         excess: ln(delta/target) of a value and a pool.
-        failing_pool: The hardest pool for a value, if it fails.
-        pool: First pool.
+        failing_pool: Returns the pool size with the largest delta at a value, or None if all pools meet the target.
+        pool: Pool size to try first.
     """
     fails, most = between
     while True:

@@ -49,7 +49,7 @@ Floats = npt.NDArray[np.float64]
 
 
 def number_of_probes(size: int, holding_minimum: int) -> int:
-    """Number of other members that a peer probes: 5, in clusters above 190 members 7, and all in a cluster below 6.
+    """Returns how many other members a peer probes: 5, or 7 in clusters above 190 members, but at most ``size`` - 1.
 
     Args:
         size: s, members of the roster.
@@ -60,7 +60,7 @@ def number_of_probes(size: int, holding_minimum: int) -> int:
 
 
 def tolerated_silence(size: int, holding_minimum: int) -> int:
-    """Number of probes that may stay without a reply: 1, or more if more than a twentieth may be missing."""
+    """Returns how many probes can go unanswered: 1 + floor(probes * share of members allowed to be missing)."""
     return 1 + number_of_probes(size, holding_minimum) * (size - holding_minimum) // size
 
 

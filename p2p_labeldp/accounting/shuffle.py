@@ -27,7 +27,7 @@ def profile(*, cluster_size: int, flip_probability: float, epsilons: Sequence[fl
 
 
 def loss(*, cluster_size: int, flip_probability: float, delta: float) -> Loss:
-    """Returns the smallest eps with delta(eps) <= ``delta``, and where it is attained."""
+    """Returns the smallest eps with delta(eps) <= ``delta`` for a shuffle, and the label count that attains it."""
     return loss_at_delta(_cluster(cluster_size, flip_probability), check_delta(delta))
 
 

@@ -102,7 +102,7 @@ class TwoClassRoster:
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
     def worst_pool(self, flip_probability: float, epsilon: float) -> float:
-        """Returns the largest delta of all pools. Only pools that may be the worst are evaluated to the end."""
+        """Returns the largest delta over all pool sizes. A pool's bound is refined only if it can be the largest."""
         known = 2 * self.colluders
         pools = [
             _AnsweringPool(self.size, self.holding, pool, known, flip_probability, epsilon)
@@ -186,7 +186,7 @@ class _AnsweringPool:
         return True
 
     def _runs(self) -> Iterable[tuple[int, int, Floats, Floats]]:
-        """Runs of unknown r's between known ones: (first, last, deltas below, deltas above)."""
+        """Yields each range of report counts not yet evaluated: (first, last, lower bounds on delta, upper bounds)."""
         last = self._first + self._weights.size - 1
         below, start = np.zeros(self._pool.size), self._first
         local = np.full(self._pool.size, self._local)

@@ -121,7 +121,9 @@ def worst_of_clusters(guarantees: Iterable[Guarantee]) -> Guarantee:
     """Combines the guarantees of disjoint clusters against one adversary, by taking the largest eps and delta."""
     stated = list(guarantees)
     if len({guarantee.view for guarantee in stated}) != 1:
-        raise ConfigurationError("give at least one guarantee, and the same view in all", field="guarantees")
+        raise ConfigurationError(
+            "give at least one guarantee; all must hold against the same adversary (view)", field="guarantees"
+        )
     return Guarantee(
         view=stated[0].view,
         epsilon=max(guarantee.epsilon for guarantee in stated),

@@ -172,7 +172,10 @@ def audit_of_rounds(
     check_integer(ones, "ones", least=0, most=size - 1)
     delta = default_delta(size) if delta is None else ranges.delta(delta)
     if rounds.labels is None or rounds.reports is None:
-        raise ConfigurationError("missing; the bound needs both", field="labels and reports")
+        raise ConfigurationError(
+            "missing; a lower bound on epsilon needs rounds with both true labels and reports",
+            field="labels and reports",
+        )
     whole = (rounds.reports >= 0).all(axis=1) & (rounds.labels >= 0).all(axis=1)
     held = np.count_nonzero(rounds.labels == 1, axis=1)
     reported = np.count_nonzero(rounds.reports == 1, axis=1)
@@ -199,8 +202,10 @@ def audit_of_rounds(
 
 
 def none_one_or_all(rows: int, cluster_size: int) -> Array:
-    """Returns true labels, shape (rows, cluster_size). In turn, no member, the first one and all members have label 1.
-    If rounds are expensive, this serves both the bound and the tests."""
+    """Returns true labels, shape (rows, cluster_size). Rows cycle through: all 0, only the first label 1, all 1.
+
+    With these labels, expensive rounds serve both the lower bound on epsilon and the distribution tests.
+    """
     labels = np.zeros((rows, cluster_size), dtype=np.uint8)
     labels[1::3, 0] = 1
     labels[2::3] = 1
@@ -215,7 +220,7 @@ def nobody_or_everybody(rows: int, cluster_size: int) -> Array:
 
 
 def tally(event: TailEvent, fewer: OnesSample, more: OnesSample) -> Tally:
-    """Counts an event on both data sets. ``fewer`` has k ones, ``more`` has k + 1."""
+    """Counts how often ``event`` occurred on two neighbouring data sets; in ``more``, one more member has label 1."""
     favoured, other = (fewer, more) if event.direction is Direction.ADD else (more, fewer)
     return Tally(
         direction=event.direction.value,

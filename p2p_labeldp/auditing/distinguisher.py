@@ -122,22 +122,22 @@ class TailEvent:
 
     @property
     def favoured_ones(self) -> int:
-        """Number of ones in the data set where the event is more likely."""
+        """Number of members with label 1 in the data set where the event is more likely."""
         return self.ones + (self.direction is Direction.REMOVE)
 
     @property
     def other_ones(self) -> int:
-        """Number of ones in the other data set."""
+        """Number of members with label 1 in the data set where the event is less likely."""
         return self.ones + (self.direction is Direction.ADD)
 
     def hits(self, counts: Counts) -> int:
-        """Returns the number of values of T in the event. The array can have any shape."""
+        """Returns how many entries of ``counts`` are in this tail event. The array can have any shape."""
         inside = counts >= self.threshold if self.direction is Direction.REMOVE else counts <= self.threshold
         return int(np.count_nonzero(inside))
 
 
 def tail_probabilities(law: Reals, direction: Direction) -> Reals:
-    """Returns P(T <= t) for ``add`` or P(T >= t) for ``remove``, for every t. The sums start at the small end."""
+    """Returns P(T <= t) for ``add`` or P(T >= t) for ``remove``, for T ~ ``law`` and all t. Sums start at the tail."""
     sums = np.cumsum(law) if direction is Direction.ADD else np.cumsum(law[::-1])[::-1]
     return np.minimum(sums, 1.0)
 

@@ -53,7 +53,7 @@ class Findings:
 
 
 def _targets(part: Rounds) -> Iterable[int]:
-    """Returns the labels to count as "ones". With two classes, counting one of them is enough."""
+    """Returns the classes whose occurrences the tests count: all classes, or only class 1 if there are two."""
     return range(1, 2) if part.classes == 2 else range(part.classes)
 
 
@@ -65,7 +65,10 @@ def _histogram(values: Array, size: int) -> Array:
 
 
 def check_ones(found: Findings, rounds: Sequence[Rounds], samples: Sequence[OnesSample], flips: Flips) -> None:
-    """Tests T for each label, over all parts together, and T of each round against T of the previous one."""
+    """Tests the number of reports with each label against its exact distribution, over all observations together.
+
+    For ``samples``, it also tests whether this number depends on that of the previous round.
+    """
     by_ones: dict[str, dict[tuple[int, ...], list[Sample]]] = {}
 
     def add(size: int, ones: int, classes: int, target: int, histogram: Array) -> None:
@@ -137,7 +140,7 @@ def _pooled(counts: Sequence[tuple[int, int, float]]) -> float:
 
 
 def _flipped_as_seen(part: Rounds) -> Array | None:
-    """Returns the flipped bits, or those that the reports reveal: the bits of all members that were selected."""
+    """Returns the flipped labels. If they were not observed, infers those of the selected members from the reports."""
     if part.flipped is not None or part.mates is None or part.reports is None:
         return part.flipped
     revealed = np.full(part.shape, -1, dtype=np.int64)
@@ -205,7 +208,7 @@ def occupancy_distribution(size: int) -> Reals:
 
 
 def check_reports(found: Findings, part: Rounds) -> None:
-    """Tests that reports equal the selected flipped labels, and are one with probability m / s.
+    """Tests that reports equal the selected flipped labels, and follow the frequencies of the cluster's flipped labels.
 
     It also tests that a report does not depend on the reporter's own flipped label.
     """
@@ -240,12 +243,12 @@ def _fit_given_flips(flipped_ones: Array, ones: Array, size: int) -> float:
 
 
 def _joint(flipped_ones: Array, ones: Array, own: Array, size: int) -> float:
-    """Tests X = sum over rows and members of (b_i - q) y_i, with q = m / s. Given the flips, all y_i are independent
-    Bin(1, q).
+    """Returns the p-value of a test that a member's report y_i does not depend on its own flipped label b_i.
 
-    So log E e^(uX) is the sum over rows of m log(1 - q + q e^(u (1 - q))) + (s - m) log(1 - q + q e^(-u q)), and X has
-    mean 0 and variance s q^2 (1 - q)^2 per row. If peers never selected themselves, its mean would be -q (1 - q) s / (s
-    - 1).
+    The statistic is X = sum over rows and members of (b_i - q) y_i, where q = m / s is the share of flipped labels that
+    are 1. Given the flips, all y_i are independent Bin(1, q). So log E e^(uX) is the sum over rows of
+    m log(1 - q + q e^(u (1 - q))) + (s - m) log(1 - q + q e^(-u q)), and X has mean 0 and variance s q^2 (1 - q)^2 per
+    row. If peers never selected themselves, its mean would be -q (1 - q) s / (s - 1).
     """
     total = float(own.sum()) - float((flipped_ones * (ones / size)).sum())
     rows = np.bincount(flipped_ones, minlength=size + 1).astype(np.float64)
@@ -290,8 +293,11 @@ def check_coins(found: Findings, part: Rounds, f: float) -> None:
 
 
 def _check_common_reports(found: Findings, part: Rounds, f: float) -> None:
-    """Tests how often two reports are both ones. The probability is E (m / s)^2 within one cluster, and smaller between
-    clusters."""
+    """Tests whether two peers both report a given label in too many rounds, which suggests shared randomness.
+
+    If m of a cluster's s flipped labels have this value, the probability is E (m / s)^2 for two peers of the cluster.
+    It is smaller for peers of different clusters.
+    """
     if part.reports is None or part.labels is None or (part.reports < 0).any() or (part.labels < 0).any():
         return
     size = part.cluster_size

@@ -164,7 +164,7 @@ def mate_p_value(shifts: Mapping[int, Mapping[int, int]]) -> float:
 
 
 def mate_shifts(seen: Witnessed) -> Iterable[tuple[int, int]]:
-    """Yields (size, distance) for each selection by an honest peer."""
+    """Yields, for each honest peer, its roster's size and the cyclic distance in the roster to its selected member."""
     drawn = {
         event.peer: event.mate for event in seen.facts if isinstance(event, Asked) and event.peer not in seen.liars
     }
@@ -282,7 +282,7 @@ def _check_tallies(seen: Witnessed) -> Iterable[str]:
 
 
 def _check_readiness(seen: Witnessed) -> Iterable[str]:
-    """Yields peers that say they could answer all requests, although they were stopped while others sent them."""
+    """Yields a message for each honest peer that declared itself ready although it was stopped and missed requests."""
     for event in _honest(seen, Ready):
         all_asked, exchange = seen.exchange_of(event.peer)
         for since, until in seen.held_up.get(event.peer, ()):

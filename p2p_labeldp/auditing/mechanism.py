@@ -81,7 +81,7 @@ class Source:
     rng: np.random.Generator
 
     def ones(self, *, ones: int, rounds: int) -> Array:
-        """Returns T of ``rounds`` new rounds, shape (rounds,). The first ``ones`` members have label 1."""
+        """Runs new rounds in which the first ``ones`` members have label 1; counts the outputs 1, shape (rounds,)."""
         row = np.zeros(self.cluster_size, dtype=np.int64)
         row[:ones] = 1
         return np.concatenate(
@@ -96,7 +96,7 @@ class Source:
         return Rounds(labels=labels, reports=outputs, classes=self.mechanism.classes)
 
     def sample(self, *, ones: int, rounds: int) -> OnesSample:
-        """Returns the result of ``ones`` as a sample."""
+        """Calls the method ``ones`` and wraps its counts in a ``OnesSample``."""
         return OnesSample(cluster_size=self.cluster_size, ones=ones, counts=self.ones(ones=ones, rounds=rounds))
 
 

@@ -112,7 +112,7 @@ class OnesSample:
 
     @property
     def histogram(self) -> Array:
-        """Returns how often each value occurred, shape (cluster_size + 1,)."""
+        """Returns how many rounds had 0, 1, ... reports with label 1, shape (cluster_size + 1,)."""
         return np.bincount(self.counts, minlength=self.cluster_size + 1)
 
 
@@ -120,9 +120,9 @@ class DrawsOnes(Protocol):
     """Function that runs whole rounds and returns only the number T of reported ones, as a fast engine can."""
 
     def __call__(self, *, ones: int, rounds: int) -> Array:
-        """Returns T of ``rounds`` new independent rounds in which ``ones`` members have label 1, shape (rounds,).
+        """Runs new independent rounds in which ``ones`` members have label 1.
 
-        Two calls never share random numbers.
+        Returns each round's number of reports with label 1, shape (rounds,). Two calls never share random numbers.
         """
         ...
 

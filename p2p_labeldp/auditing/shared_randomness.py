@@ -110,11 +110,10 @@ def lagged_events(events: Bools, chance: float, lag: int) -> float:
 
 
 def choices_given(events: Bools, mates: Array, cluster_size: int) -> float:
-    """Tests whether members with an event select others as uniformly as all members do. Both arrays have the same
-    shape.
+    """Tests whether the peers marked in ``events``, for example those that flipped, select members uniformly.
 
-    If one random number determined both flip and selection, all members that flip would select the first ones in the
-    roster.
+    ``events`` and ``mates`` have the same shape. If one random number determined both flip and selection, all peers
+    that flip would select the first members of the roster.
     """
     blocks = min(BLOCKS, cluster_size)
     of_position = np.arange(cluster_size) * blocks // cluster_size
@@ -124,6 +123,6 @@ def choices_given(events: Bools, mates: Array, cluster_size: int) -> float:
 
 
 def _affordable(rows: int, columns: int) -> tuple[int, int]:
-    """Returns the first rows and columns that COMPARISONS allows, with at least 64 rows if there are that many."""
+    """Returns how many rows and columns can be compared within ``COMPARISONS``; at least 64 rows if available."""
     columns = min(columns, max(2, int((COMPARISONS / min(rows, 64)) ** 0.5)))
     return min(rows, max(1, COMPARISONS // columns**2)), columns

@@ -67,7 +67,7 @@ def rounds_of_facts(
 
 
 class _Run:
-    """Content of one run's events, by name."""
+    """One run's rosters, and each peer's true label, selected member and reported label."""
 
     def __init__(
         self, events: Iterable[Event], clusters: Mapping[Name, int] | None, labels: Mapping[Name, int]
@@ -116,7 +116,7 @@ def _spread(cluster: dict[Name, int], mates: Mapping[Name, Name]) -> None:
 
 
 def _order(name: Name) -> tuple[int, str]:
-    """Sort key of a roster: by number, then by id. A name is one or the other."""
+    """Returns the key that sorts peers in a roster. A peer's name is either a number or an id string."""
     return (name, "") if isinstance(name, int) else (0, name)
 
 

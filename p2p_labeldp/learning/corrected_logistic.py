@@ -23,7 +23,7 @@ L2 = 1e-3
 class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  # scikit-learn ships no types
     """Multinomial logistic regression on labels that were redrawn from known distributions.
 
-    Minimises the mean of l~ (``corrected_loss``) plus l2/2 times the squared weights, including intercepts, by L-BFGS.
+    Minimises the mean loss of ``corrected_loss`` plus l2/2 times the squared weights, including intercepts, by L-BFGS.
 
     Args:
         classes: The public classes, in the order of the distributions' columns. By default, the classes of the labels
@@ -89,8 +89,10 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         return self._minimise(features, targets)
 
     def fit_targets(self, X: npt.ArrayLike, targets: npt.NDArray[np.float64]) -> Self:  # noqa: N803  scikit-learn's name
-        """Fits the classifier to soft targets, shape (n, K), rows summing to 1. ``classes`` names them, by default 0 to
-        K - 1."""
+        """Fits the classifier to soft targets, shape (n, K), rows summing to 1.
+
+        The columns belong to ``classes``, by default 0 to K - 1.
+        """
         features = validate_data(self, X, dtype=[np.float64, np.float32])
         self.classes_ = np.arange(targets.shape[1]) if self.classes is None else np.asarray(self.classes)
         if targets.shape != (len(features), len(self.classes_)):

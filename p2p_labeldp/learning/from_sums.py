@@ -23,13 +23,13 @@ Reals = npt.NDArray[np.float64]
 
 
 def fit(features: Reals, sums: Reals, *, deviation: float, rng: np.random.Generator) -> Reals:
-    """Returns the weights, shape (K, d).
+    """Fits a logistic regression to the noisy feature sums of each class. Returns the weights, shape (K, d).
 
     Args:
         features: Rows of about norm 1 with a constant column, shape (n, d).
         sums: Shape (K, d); or (1, d), the second of two classes.
         deviation: Standard deviation of the noise of each sum.
-        rng: Draws Z, which need not be secret.
+        rng: Draws the extra noise that is used to choose the L2 penalty. This noise need not be secret.
     """
     inverse, rows = np.linalg.pinv(features.T @ features, hermitian=True), features.astype(np.float32)
 

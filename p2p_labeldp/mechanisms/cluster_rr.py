@@ -72,14 +72,17 @@ class ClusterRR:
         object.__setattr__(self, "floor", floor_of(self.floor, self.num_classes))
         if check_redraw(self.redraw_probability) < 1 and self.floor == 0:
             raise ConfigurationError(
-                f"0 given; above 0 is possible, or 0 with redraw_probability 1, not {self.redraw_probability}",
+                f"0 given; the floor must be above 0 unless redraw_probability is 1,"
+                f" but redraw_probability is {self.redraw_probability}",
                 field="floor",
             )
         if isinstance(self.correction, bool) or not (
             0 <= self.correction <= self.redraw_probability and self.correction < 1
         ):
             raise ConfigurationError(
-                f"{self.correction} given; 0 to {self.redraw_probability}, and below 1, is possible", field="correction"
+                f"{self.correction} given; the correction must be at least 0, below 1,"
+                f" and at most redraw_probability ({self.redraw_probability})",
+                field="correction",
             )
         if self.single_count and self.num_classes != 2:
             raise ConfigurationError(
@@ -124,12 +127,12 @@ class ClusterRR:
 
     @property
     def epsilon_noise(self) -> float:
-        """Epsilon of the distributions: 2/sigma, or 1/sigma if one count gets noise."""
+        """Epsilon spent on the noisy class counts: 2/``noise_scale``, or 1/``noise_scale`` if one count gets noise."""
         return (1 if self.single_count else 2) / float(self.noise_scale)
 
     @property
     def epsilon_redraw(self) -> float:
-        """Epsilon of the labels given the distributions: ln(1 + (1-lambda)/(lambda tau))."""
+        """Epsilon spent on redrawing labels: ln(1 + (1 - redraw_probability)/(redraw_probability * floor))."""
         return redraw_epsilon(self.redraw_probability, float(self.floor))
 
     @property
@@ -144,7 +147,7 @@ class ClusterRR:
         return True
 
     def distribution(self, counts: Sequence[int], rng: random.Random) -> Distribution:
-        """Returns q for one cluster (steps 1 and 2).
+        """Returns a cluster's noisy label distribution q: adds noise to its counts and applies the probability floor.
 
         Args:
             counts: True number of members in each class, length K.

@@ -33,7 +33,7 @@ class LocalRandomizer(Protocol):
         ...
 
     def randomize(self, labels: Labels, words: Words) -> Labels:
-        """Returns noisy labels in the shape of ``labels``, (...,), with one 64-bit word for each."""
+        """Returns noisy labels in the shape of ``labels``. ``words`` has one random 64-bit integer per label."""
         ...
 
 

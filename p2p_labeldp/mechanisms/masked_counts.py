@@ -158,7 +158,7 @@ class MaskedCounts:
 
     @property
     def changed_counts(self) -> int:
-        """Number of released counts that a changed label changes by one."""
+        """Number of noisy counts that change, each by 1, if one member's label changes."""
         return 1 if self.num_classes == 2 else 2
 
     @property
@@ -203,7 +203,7 @@ class MaskedCounts:
         rng: random.Random,
         words: ShareWords | None = None,
     ) -> Released:
-        """Releases noisy counts, and for each member a label drawn from those of its cluster.
+        """Releases noisy class counts, and for each member a label drawn from the noisy counts of its cluster.
 
         Args:
             labels: See ``LabelMechanism``.
@@ -227,11 +227,11 @@ class MaskedCounts:
         """Returns what one member adds: its share of the noise of every count, plus 1 for its label.
 
         Args:
-            label: Its label.
-            row: Index of its cluster among those of its group.
+            label: The member's true label.
+            row: Index of the member's cluster among the clusters of ``group``.
             length: Number of the group's counts.
-            group: Its group.
-            words: Its randomness, as that of peer 0.
+            group: The members whose vectors are added up.
+            words: The member's own source of random integers, which is read at peer index 0.
         """
         values = self._shares(group.honest, words.of(0, 1, 2 * length), np.zeros(1, dtype=np.intp), words)
         values = values.reshape(-1, self.numbers)
@@ -280,7 +280,7 @@ class MaskedCounts:
     def _shares(
         self, honest: int, block: npt.NDArray[np.uint64], peers: npt.NDArray[np.intp], words: ShareWords
     ) -> npt.NDArray[np.int64]:
-        """Returns the shares of some peers, one row each; two words draw one number."""
+        """Returns the noise shares of ``peers``, one row per peer. Each entry uses two random integers of ``block``."""
         width = block.shape[1]
 
         def further(at: int) -> Iterator[int]:

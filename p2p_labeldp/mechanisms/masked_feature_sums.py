@@ -28,7 +28,10 @@ Integers = npt.NDArray[np.int64]
 
 
 def to_integers(features: npt.NDArray[np.floating]) -> Integers:
-    """Returns g for each row of standardised features, shape (n, d) to (n, d + 1). A row of zeros stays zero."""
+    """Scales each row of standardised features to norm 1024, truncates it to integers, and appends the intercept 205.
+
+    Shape (n, d) becomes (n, d + 1). A row of zeros stays zero, apart from the intercept.
+    """
     rows = np.asarray(features, dtype=np.float64)
     norms = np.maximum(np.linalg.norm(rows, axis=1, keepdims=True), 1e-12)
     return np.column_stack([np.trunc(GRID * rows / norms).astype(np.int64), np.full(len(rows), INTERCEPT)])
@@ -72,7 +75,8 @@ class MaskedFeatureSums:
         numbers = (features + 1) * (1 if self.num_classes == 2 else self.num_classes)
         if numbers > MAX_NUMBERS:
             raise ConfigurationError(
-                f"{features} give {numbers} sums; at most {MAX_NUMBERS} are possible", field="features"
+                f"{features} given; these features need {numbers} sums, but at most {MAX_NUMBERS} sums are possible",
+                field="features",
             )
         return numbers
 
@@ -80,7 +84,7 @@ class MaskedFeatureSums:
         """Returns the noisy sum of the ``rows`` of each class, shape (K, d + 1), or (1, d + 1) with two classes.
 
         Raises:
-            ConfigurationError: The rows are not those of the group, or one is longer than the noise allows for.
+            ConfigurationError: The number of rows is not the group's size, or a row's norm is too large for the noise.
         """
         if len(rows) != self.group.size or np.square(rows, dtype=np.float64).sum(axis=1).max() > squared_sensitivity(2):
             raise ConfigurationError(f"{self.group.size} rows made by to_integers are needed", field="rows")

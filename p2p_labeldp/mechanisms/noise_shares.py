@@ -43,7 +43,7 @@ Words = npt.NDArray[np.uint64]
 
 
 class ExactDistribution(ABC):
-    """A distribution on 0, 1, 2, ... that is sampled exactly from uniformly random words.
+    """A distribution on 0, 1, 2, ... that is sampled exactly from uniformly random integers, called words.
 
     Args:
         bits: Length of a word. Short words let tests reach every branch.
@@ -60,7 +60,7 @@ class ExactDistribution(ABC):
         self.thresholds: Words = np.array(table, dtype=np.uint64)
 
     def draw(self, words: Words, further: Callable[[int], Iterator[int]]) -> npt.NDArray[np.int64]:
-        """Returns the value of each word, in the shape of ``words``.
+        """Converts each random integer in ``words`` to a sample of the distribution, in the shape of ``words``.
 
         Args:
             words: Uniform words.
@@ -74,7 +74,7 @@ class ExactDistribution(ABC):
         return values.astype(np.int64)
 
     def _decide(self, word: int, further: Iterator[int]) -> int:
-        """Returns the value of a word that equals a threshold."""
+        """Returns the sample for a random integer that lies on the boundary of two values, using ``further`` bits."""
         for number in count(2):
             word = word << self._bits | next(further)
             value, threshold = next((k, t) for k, t in enumerate(self._thresholds(number)) if word <= t)
@@ -83,7 +83,7 @@ class ExactDistribution(ABC):
         raise AssertionError("not reached")
 
     def _thresholds(self, number: int) -> Iterator[int]:
-        """Yields floor(2^b P(value <= k)) for k = 0, 1, ..., where b is the length of ``number`` words."""
+        """Yields the scaled cumulative probabilities floor(2^b P(value <= k)), k = 0, 1, ...; b = number * bits."""
         context = Context(prec=DIGITS + DIGITS_A_WORD * (number - 1), rounding=ROUND_FLOOR)
         size = Decimal(1 << self._bits * number)
         total = Decimal(0)
@@ -139,7 +139,7 @@ class DiscreteGaussian(ExactDistribution):
         super().__init__(bits)
 
     def draw(self, words: Words, further: Callable[[int], Iterator[int]]) -> npt.NDArray[np.int64]:
-        """Returns the integer of each word, with its sign."""
+        """Converts each random integer in ``words`` to a signed sample of the discrete Gaussian."""
         places = super().draw(words, further)
         return np.where(places & 1, places + 1, -places) >> 1
 

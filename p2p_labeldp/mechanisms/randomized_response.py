@@ -59,8 +59,10 @@ def check_flip_probability(flip_probability: float, num_classes: int = 2) -> flo
 
 
 def flip_threshold(flip_probability: float, num_classes: int = 2) -> int:
-    """Returns how many of the 2^64 words flip: the smallest multiple of K - 1 that is at least f 2^64, computed
-    exactly."""
+    """Returns the threshold below which a random 64-bit integer flips the label.
+
+    It is the smallest multiple of ``num_classes`` - 1 that is at least ``flip_probability`` * 2^64, computed exactly.
+    """
     numerator, denominator = check_flip_probability(flip_probability, num_classes).as_integer_ratio()
     others = num_classes - 1
     width = -(-numerator * WORDS // (denominator * others))

@@ -107,7 +107,7 @@ class Redraw:
         return np.asarray((1.0 - self.redraw_probability) * np.eye(len(q)) + self.redraw_probability * q)
 
     def randomize(self, labels: Labels, words: Words) -> Labels:
-        """Returns noisy labels in the shape and type of ``labels``, (...,), with one word for each."""
+        """Returns noisy labels in the shape and type of ``labels``. ``words`` has a random 64-bit integer per label."""
         at = np.searchsorted(self._last, words)
         redrawn = at < len(self._last)
         fresh = self._outputs[np.minimum(at, len(self._last) - 1)]

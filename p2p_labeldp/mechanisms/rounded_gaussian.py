@@ -105,7 +105,10 @@ class RoundedGaussian:
         return drawn
 
     def _positions(self, words: Words) -> tuple[Words, Words, npt.NDArray[np.int64]]:
-        """Integer x below the layer's width, the fraction that was cut off, and the layer with the sign."""
+        """Converts random 64-bit integers to candidate points of the ziggurat.
+
+        Returns the position within the layer rounded down, its fractional bits, and an index of the layer and the sign.
+        """
         layer = (words >> _INDEX_SHIFT).view(np.int64)
         x = words & self._position_mask
         x *= self._signed_widths[layer]
@@ -129,14 +132,14 @@ class RoundedGaussian:
         return np.asarray(accepted & uniform)
 
     def density(self, x: npt.ArrayLike) -> Doubles:
-        """f(x) with a relative error below 1e-13: the series of ``exact_density`` up to S^-4."""
+        """Returns ``exact_density`` in doubles, with a relative error below 1e-13. The series stops at ``scale``^-4."""
         square = ((np.asarray(x, dtype=np.float64) + 0.5) / self.scale) ** 2
         second = (square - 1) / (24 * self.scale**2)
         fourth = (square * square - 6 * square + 3) / (1920 * self.scale**4)
         return np.asarray(np.exp(-0.5 * square) * (1 + second + fourth))
 
     def exact_density(self, x: int) -> Decimal:
-        """f(x) with a relative error below 1e-30.
+        """Returns the integral of exp(-t^2 / (2 S^2)) over [x, x + 1], S = ``scale``; relative error below 1e-30.
 
         The Taylor series of exp(-t^2 / (2 S^2)) around x + 1/2 is integrated term by term. The derivatives are Hermite
         polynomials of u = (x + 1/2) / S over powers of S; those of odd order cancel.
@@ -153,11 +156,11 @@ class RoundedGaussian:
             return (-u * u / 2).exp() * total
 
     def exact_floor(self, layer: int) -> Fraction:
-        """F_i: total height of the layers below."""
+        """Returns the height F_i at which a ziggurat layer starts: the total height of the layers below it."""
         return sum((self.area / int(width) for width in self.widths[:layer]), Fraction(0))
 
     def is_below(self, x: int, layer: int, height: int, words: Callable[[int], Words]) -> bool:
-        """Compares a height within a layer with f(x) exactly.
+        """Returns whether a random point in a ziggurat layer is below the density at ``x``, by an exact comparison.
 
         Args:
             x: Position.
@@ -175,11 +178,14 @@ class RoundedGaussian:
             if low >= density + error:
                 return False
             if high - low < error:  # the probability is below 1e-25 for each draw
-                raise ArithmeticError("a random height equals the density in 28 digits; start the release again")
+                raise ArithmeticError(
+                    "the noise sampler cannot accept or reject a random point that matches the density to 28 digits;"
+                    " start the release again"
+                )
             height, bits = (height << 64) + int(words(1)[0]), bits + 64
 
     def _layers(self) -> tuple[list[int], list[Decimal], list[int]]:
-        """Widths X_i, floors F_i, and the number of x for which the whole layer lies below f.
+        """Returns each ziggurat layer's width, lower edge, and number of positions that lie wholly below the density.
 
         Decimal arithmetic gives the same tables, and so the same noise from the same words, on every platform.
         """

@@ -53,7 +53,7 @@ class RRWithPrior:
         check_level(self.epsilon)
 
     def likely(self, prior: npt.ArrayLike) -> npt.NDArray[np.int64]:
-        """Returns Y_k, the most likely label first.
+        """Returns the labels that the mechanism can output: the k most likely under ``prior``, most likely first.
 
         Args:
             prior: Shape (K,), at least 0, with a sum within 1e-6 of 1.
@@ -82,8 +82,10 @@ class RRWithPrior:
         return matrix
 
     def randomize(self, labels: Labels, prior: npt.ArrayLike, words: Words) -> Labels:
-        """Returns noisy labels in the shape and type of ``labels``, (n,). All share the prior, and each has its own
-        word."""
+        """Returns noisy labels in the shape and type of ``labels``, (n,), using the same ``prior`` for all.
+
+        ``words`` has one random 64-bit integer per label.
+        """
         likely = self.likely(prior)
         k = len(likely)
         if k == 1:

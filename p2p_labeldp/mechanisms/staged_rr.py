@@ -46,7 +46,8 @@ class OneStageRR:
     def __post_init__(self) -> None:
         if self.counts.num_classes != self.told.num_classes:
             raise ConfigurationError(
-                f"{self.counts.num_classes} and {self.told.num_classes} given; counts and labels need the same number",
+                f"{self.counts.num_classes} and {self.told.num_classes} given;"
+                " the mechanisms 'counts' and 'told' must have the same number of classes",
                 field="num_classes",
             )
 
@@ -120,7 +121,7 @@ class TwoStageRR:
 
     @property
     def needs_curator(self) -> bool:
-        """False: only its owner sees a true label."""
+        """False: each peer randomizes its own label, so no other party sees a true label."""
         return False
 
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:

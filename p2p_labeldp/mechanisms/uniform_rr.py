@@ -78,7 +78,7 @@ class UniformRR:
 
     @property
     def correction(self) -> float:
-        """beta = lambda. At lambda = 1 there is nothing to correct."""
+        """Parameter beta of the corrected loss: the redraw probability, or 0 if every label is redrawn."""
         return self.redraw_probability if self.redraw_probability < 1 else 0.0
 
     @property
@@ -87,7 +87,7 @@ class UniformRR:
         return self._redraw.channel
 
     def randomize(self, labels: Labels, words: Words) -> Labels:
-        """Returns noisy labels in the shape of ``labels``, (...,), with one word for each."""
+        """Returns noisy labels in the shape of ``labels``. ``words`` has one random 64-bit integer per label."""
         return self._redraw.randomize(labels, words)
 
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:

@@ -99,7 +99,7 @@ def test_more_rounds_than_memory_holds_are_refused():
             cluster_size=100, flip_probability=flip_probability, rounds=rounds, delta=1e-4
         )
 
-    with pytest.raises(ConfigurationError, match="rounds: 200 given; 1 to 108 are possible"):
+    with pytest.raises(ConfigurationError, match="rounds: 200 given; at this flip probability, at most 108 rounds"):
         asked(200)
     assert 0 < asked(2, 0.3) < 2 * asked(1, 0.3)
 

@@ -44,9 +44,10 @@ def half_width(variance: float, tail: float) -> float:
 
 
 def window(n: int, low_mean: float, high_mean: float, variance: float, tail: float) -> tuple[int, int]:
-    """Returns a window [low, high] within 0..n. The sum falls outside with probability at most ``tail`` on each side.
+    """Returns the range [low, high] within 0..n that likely contains a sum of n independent variables in [0, 1].
 
-    This holds for every mean from ``low_mean`` to ``high_mean`` and every variance up to ``variance``.
+    The sum falls outside with probability at most ``tail`` on each side. This holds for every mean from ``low_mean`` to
+    ``high_mean`` and every variance up to ``variance``.
     """
     width = half_width(variance, tail)
     if width == math.inf:
@@ -118,9 +119,10 @@ def _stirling_error(n: float | Floats) -> Floats:
 
 
 def pmf_by_share(n: int, pool: int, shares: tuple[int, int], counts: tuple[int, int], log_scale: float = 0.0) -> Floats:
-    """Returns e^log_scale P(Bin(n, m/pool) = t), row m = shares[0] .. shares[1], column t = counts[0] .. counts[1].
+    """Returns a table of binomial probabilities, e^log_scale P(Bin(n, m/pool) = t).
 
-    Shares 0 and ``pool`` are the point masses at 0 and n.
+    Rows are m = shares[0] .. shares[1], and columns are t = counts[0] .. counts[1]. The rows for m = 0 and m = ``pool``
+    are the point masses at 0 and n.
     """
     m = np.arange(shares[0], shares[1] + 1, dtype=np.float64)
     t = np.arange(counts[0], counts[1] + 1)

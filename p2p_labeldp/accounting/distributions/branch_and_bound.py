@@ -51,7 +51,10 @@ MAX_CELLS = 12
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Block:
-    """Upper bound on delta for a block of label counts: ``exceeded`` plus the weighted sum of the cells' deltas."""
+    """Upper bound on delta for a range of label counts.
+
+    ``cells`` has (weight, mixture) pairs. The bound is the weighted sum of the mixtures' deltas, plus ``exceeded``.
+    """
 
     cells: tuple[tuple[float, Mixture], ...]
     exceeded: float
@@ -69,13 +72,19 @@ class Cluster:
     flip_probability: float
 
     def block(self, low: int, high: int, tail: float) -> tuple[Mixture, float]:
-        """Returns a mixture that bounds all counts of a block, and the probability to add (0 for one count)."""
+        """Returns a mixture and a probability that together bound delta for the label counts ``low`` .. ``high``.
+
+        The bound is the mixture's delta plus the probability, which is 0 if ``low`` equals ``high``.
+        """
         width = high - low
         revealed = _exceeded(width, 1 - 2 * self.flip_probability, tail)
         return self._mixture(low, high, revealed, tail), (2 * tail if width else 0.0)
 
     def cells(self, low: int, high: int, tail: float) -> Block:
-        """Returns a tighter bound than ``block``, by splitting the range of rho into cells."""
+        """Returns a tighter bound on delta than ``block`` for the label counts ``low`` .. ``high``.
+
+        It uses a separate mixture for each interval of rho, the number of members revealed to the learner.
+        """
         width = high - low
         truthful = 1 - 2 * self.flip_probability
         parts = _cells(width, truthful, _exceeded(width, truthful, tail))
@@ -101,11 +110,11 @@ def _exceeded(n: int, probability: float, tail: float) -> int:
 
 
 def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
-    """Splits the range 0 .. ``most`` of rho ~ Bin(width, truthful) into cells.
+    """Splits the values 0 .. ``most`` of a Bin(width, truthful) variable into intervals, called cells.
 
-    Returns (upper end, probability rounded up) for each cell, in ascending order. Each split is placed where it lowers
-    the expected upper end most. Splitting continues while that mean falls by a larger factor than the number of cells
-    grows.
+    Returns (upper end, probability rounded up) for each interval, in ascending order. Each split is placed where it
+    lowers the expected upper end most. Splitting continues while it lowers the product of the expected upper end and
+    the number of intervals.
     """
     distribution = pmf(width, truthful, 0, most)
     below = np.concatenate(([0.0], np.cumsum(distribution)))
@@ -270,9 +279,9 @@ def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> f
 
 
 def _cumulated(mixture: Mixture, tail: float, least: float) -> tuple[Floats, Floats, float]:
-    """Returns P(T <= c) given the victim's true label 0, the same given label 1, and the truncated mass.
+    """Returns P(T <= c) if the victim's true label is 0, P(T <= c) if it is 1, and the truncated mass.
 
-    c increases until the likelihood ratio falls below ``least``.
+    T is the number of reports with label 1. The arrays run over c until the likelihood ratio falls below ``least``.
     """
     f = mixture.flip_probability
     zeros, ones, omitted = [], [], 0.0
@@ -289,10 +298,12 @@ def _cumulated(mixture: Mixture, tail: float, least: float) -> tuple[Floats, Flo
 
 
 def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
-    """Smallest eps >= 0 with P0(T <= c) - e^eps P1(T <= c) <= delta for every c; direction ``add``, rounded up.
+    """Returns the smallest eps >= 0 at which the mixture meets ``delta`` in direction ``add``, rounded up.
 
-    ln((P0 - delta)/P1) first rises with c and then falls (adding T = c+1 moves the quotient towards the likelihood
-    ratio there, which falls in c), so the walk ends soon after the maximum.
+    The condition is P0(T <= c) - e^eps P1(T <= c) <= delta for every c. T counts the reports with label 1, and P0, P1
+    are its distributions if the victim's label is 0, 1. ln((P0 - delta)/P1) first rises with c and then falls: adding T
+    = c+1 moves the quotient towards the likelihood ratio there, which falls in c. So the search ends soon after the
+    maximum.
     """
     f = mixture.flip_probability
     zero_sum = one_sum = 0.0
@@ -312,7 +323,11 @@ def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
 
 
 def delta_of(mixture: Mixture, epsilon: float, tail: float) -> float:
-    """Returns sum_t [ (1 - f - e^eps f) A(t) - (e^eps (1-f) - f) B(t) ]_+, plus a term for the truncated mass."""
+    """Returns the mixture's delta at ``epsilon`` in direction ``add``, plus a term for the truncated mass.
+
+    Delta is sum_t [ (1 - f - e^eps f) A(t) - (e^eps (1-f) - f) B(t) ]_+. A(t) and B(t) are the probabilities of t
+    reports with label 1 if the victim's flipped label is 0 and 1.
+    """
     keep, lose = coefficients(mixture.flip_probability, epsilon)
     total, block = 0.0, None
     with np.errstate(over="ignore"):

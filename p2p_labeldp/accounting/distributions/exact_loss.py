@@ -213,8 +213,10 @@ def _block_delta(
 
 
 def _tail_for_epsilon(cluster: Cluster, epsilon: float) -> float:
-    """Returns a tail mass that is negligible compared with delta, which it estimates at the label counts 0 and
-    p - 1."""
+    """Returns how much probability mass can be truncated without a noticeable effect on delta at ``epsilon``.
+
+    Delta is estimated from two cases: no other member has label 1, or all have it.
+    """
     tail = 1e-20
     while True:
         largest = max(_block_delta(cluster, k, k, epsilon, tail)[0] for k in (0, cluster.pool - 1))
@@ -224,9 +226,10 @@ def _tail_for_epsilon(cluster: Cluster, epsilon: float) -> float:
 
 
 def _largest_log_ratio(cluster: Cluster) -> float:
-    """Returns the largest privacy loss: ln P(T = 0 | victim's label 0)/P(T = 0 | label 1) at k = p - 1.
+    """Returns the largest privacy loss, which occurs if all other members have label 1 and no report has it.
 
-    It is computed in logs, because both probabilities can underflow.
+    The loss is ln(P0/P1), where P0 and P1 are the probabilities of this outcome if the victim's label is 0 and 1. It is
+    computed in logs, because both probabilities can underflow.
     """
     f, p = cluster.flip_probability, cluster.pool
     if f == 0 or p == 1 or cluster.reports is None:  # a permutation can show that all flipped labels are zero

@@ -23,7 +23,10 @@ CHUNK = 32
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Chunk:
-    """Label counts ``first .. last`` and the window of M that covers them all."""
+    """Consecutive label counts ``first .. last`` that are computed together.
+
+    For all of them, ``low .. high`` covers the likely numbers of other members with flipped label 1.
+    """
 
     first: int
     last: int
@@ -80,7 +83,10 @@ class Pool:
         return self._distributions[chunk.first]
 
     def _flips(self, first: int, last: int) -> tuple[tuple[int, int], tuple[int, int]]:
-        """Windows of the number of flips among the common ones and among the common zeros."""
+        """Returns the likely range of the number of flips among members with label 1, and among those with label 0.
+
+        Only members whose true label is the same for all label counts ``first .. last`` are included.
+        """
         f = self.flip_probability
         ones, zeros = first, self.size - 1 - last
         return (

@@ -65,7 +65,7 @@ class Mixture:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TailBlock:
-    """Probabilities of consecutive values of T, scaled by 2^900.
+    """Probabilities of consecutive values of T, the number of reports with label 1, scaled by 2^900.
 
     ``zero`` and ``one`` are conditional on the victim's *flipped* label. ``omitted`` is not scaled, and bounds the
     total mass truncated from each distribution so far.
@@ -77,7 +77,9 @@ class TailBlock:
 
 
 def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
-    """Yields the distributions of T block by block, from the smallest count that is not negligible up to r.
+    """Yields the distributions of the number of reports with label 1, in ascending blocks of values.
+
+    The blocks run from the smallest value whose probability is not negligible up to the number of reports.
 
     Args:
         mixture: The pool and its number of reports.
@@ -126,10 +128,10 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
 def _kept(
     weights: Floats, means: Floats, counts: tuple[int, int], ends: tuple[Floats, Floats], tail: float
 ) -> npt.NDArray[np.int64]:
-    """Returns the indices of the values of M that matter for a block. All others together contribute below ``tail``.
+    """Returns the indices of the binomial components of a mixture that matter within the range ``counts``.
 
-    A binomial distribution has one mode; where that is outside the block, its largest value within is at one of the
-    ends.
+    The omitted components together contribute less than ``tail``. If the mode of a component is outside the range, its
+    largest probability within the range is at one of the two ends.
     """
     if tail <= 0:
         return np.arange(means.size)
@@ -143,7 +145,7 @@ def _kept(
 
 
 def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], count: int) -> Floats:
-    """Returns 2^450 P(Bin(r, share) = count) for count < r or shares below 1."""
+    """Returns 2^450 P(Bin(reports, share) = count) for each share. Valid if count < reports or the share is below 1."""
     distribution = np.zeros(share.size)
     distribution[inner] = np.exp(log_pmf(reports, share[inner], count) + LOG_SCALE)
     if count == 0:
@@ -152,9 +154,10 @@ def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], coun
 
 
 def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, float]:
-    """Returns the first count to evaluate, and a bound on P(T < count) given that the victim's flipped label is 0.
+    """Returns the smallest number of reports with label 1 to evaluate, and a bound on the probability of fewer.
 
-    For each M, P(Bin(r,q) <= c) <= P(Bin(r,q) = c)/(1 - rho) with rho = c (1-q)/((r-c+1) q), when that is below 1.
+    The bound is conditional on the victim's flipped label being 0. For each share q, it uses
+    P(Bin(r,q) <= c) <= P(Bin(r,q) = c)/(1 - rho) with rho = c (1-q)/((r-c+1) q), if rho is below 1.
     """
     if tail <= 0:
         return 0, 0.0
@@ -180,7 +183,7 @@ def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, fl
 
 
 def mixture_pair(mixture: Mixture) -> Pair:
-    """Returns the distributions of T given that the victim's true label is 0 or 1, for one label count."""
+    """Returns the distributions of the number of reports with label 1, given the victim's true label 0 and 1."""
     f = mixture.flip_probability
     last = _last_count(mixture)
     blocks, count = [], 0
@@ -195,7 +198,10 @@ def mixture_pair(mixture: Mixture) -> Pair:
 
 
 def _last_count(mixture: Mixture) -> int:
-    """Returns a count that T exceeds with probability at most ``TAIL``, given that M is within its window."""
+    """Returns a value that the number of reports with label 1 exceeds with probability at most ``TAIL``.
+
+    This assumes that the number of other members with flipped label 1 is in the range that ``Mixture.others`` keeps.
+    """
     if mixture.reports is None:
         return mixture.pool
     low, distribution = mixture.others(TAIL)

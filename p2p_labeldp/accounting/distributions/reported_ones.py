@@ -24,7 +24,10 @@ MAX_EXPONENT = 700.0  # keeps e^eps finite; delta decreases in eps, so its value
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rows:
-    """Distributions of T given the victim's flipped label, scaled by 2^900. Row i is for label count ``first`` + i."""
+    """Distributions of the number of reports with label 1, given the victim's flipped label, scaled by 2^900.
+
+    In row i, ``first`` + i other members have true label 1.
+    """
 
     first: int
     zero: Floats
@@ -56,7 +59,10 @@ def permuted(pool: Pool) -> Iterator[Rows]:
 
 
 def coefficients(flip_probability: float, epsilon: float) -> tuple[float, float]:
-    """Returns (a, b) = (1 - f - e^eps f, e^eps (1-f) - f), for which delta = sum_t [a A(t) - b B(t)]_+."""
+    """Returns the weights (a, b) = (1 - f - e^eps f, e^eps (1-f) - f) in delta = sum_t [a A(t) - b B(t)]_+.
+
+    A(t) and B(t) are the probabilities of t reports with label 1 if the victim's flipped label is 0 and 1.
+    """
     e = math.exp(min(epsilon, MAX_EXPONENT))
     return 1 - flip_probability - e * flip_probability, e * (1 - flip_probability) - flip_probability
 
@@ -72,7 +78,11 @@ def deltas(rows: Rows, flip_probability: float, epsilon: float) -> Floats:
 
 
 def exponentials(rows: Rows, flip_probability: float, delta: float) -> Floats:
-    """Returns e^eps for each row: max over c of (P0(T <= c) - delta)/P1(T <= c). It is below 1 if eps = 0 suffices."""
+    """Returns e^eps at ``delta`` for each row. A value below 1 means that eps = 0 suffices.
+
+    The value is max over c of (P0(T <= c) - delta)/P1(T <= c). T counts the reports with label 1, and P0, P1 are its
+    distributions if the victim's true label is 0, 1.
+    """
     f = flip_probability
     surplus = np.cumsum((1 - f) * rows.zero + f * rows.one, axis=1) - delta * math.exp(2 * LOG_SCALE)
     mass = np.cumsum(f * rows.zero + (1 - f) * rows.one, axis=1)

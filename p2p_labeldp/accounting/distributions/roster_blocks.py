@@ -66,7 +66,10 @@ class Rosters:
 
 
 def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
-    """Returns, for each roster, a pool size and a label count j whose delta exceeds ``room``. Size 0 means none."""
+    """Returns, for each roster, a pool size and a label count at which delta exceeds the limit ``rosters.room``.
+
+    The pool size is 0 if the roster meets its limit in every case.
+    """
     pools, unlike = np.zeros_like(rosters.size), np.zeros_like(rosters.size)
     work = _first_blocks(rosters, lowest_pools(rosters.size, rosters.holding, rosters.room))
     while work.shape[1]:
@@ -91,15 +94,16 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
 
 
 def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) -> Floats:
-    """Returns delta for single pools, taking the worse of two label counts separately for each number of reports.
+    """Returns a bound on delta for each given pool size, which covers two label counts.
 
-    Peers of earlier releases check their roster by this stricter rule.
+    The worse label count is taken separately for each number of reports. This is stricter than taking the worse total,
+    and peers that run earlier versions check their roster this way.
 
     Args:
         rosters: The rosters.
-        roster: Number of the roster of each pool.
-        pool: The pools.
-        unlike: j of the second label count. The first has j = 0.
+        roster: Index into ``rosters`` for each pool.
+        pool: Number of members that answer, for each pool.
+        unlike: Second label count: how many other members have the minority label. The first label count is 0.
     """
     found = np.empty(len(roster))
     for start in range(0, len(roster), BATCH // 2):
@@ -151,7 +155,10 @@ def _first_blocks(rosters: Rosters, lowest: Ints) -> Ints:
 
 
 def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
-    """Returns a bound on delta/room for each block (roster, first pool, last pool, j1, j2)."""
+    """Returns, for each block of cases, an upper bound on its delta divided by the delta allowed for its roster.
+
+    A column of ``blocks`` is (roster, first pool size, last pool size, first label count, last label count).
+    """
     roster, first, last, least, most = blocks
     unknown = np.maximum(1, first - rosters.known)
     low = unknown - (np.minimum(most, (unknown - 1) // 2) - least)
@@ -176,7 +183,7 @@ def rounding(size: Ints) -> Floats:
 
 
 def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints, nodes: Ints) -> tuple[Floats, Floats]:
-    """Returns the terms of the module's sum over ``nodes``, once for majority label zero and once for one."""
+    """Returns what each number of reports in ``nodes`` adds to the bound on delta, for majority label 0 and 1."""
     weights = _weights(rosters.size[roster], rosters.holding[roster], low, last, nodes)
     weights[nodes == 0] = 0.0  # without reports, nothing is revealed
     cut = np.maximum(CUT * rosters.room[roster], 1e-300)
@@ -186,9 +193,9 @@ def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints,
 
 
 def _every_node(size: Ints, holding: Ints, known: int) -> Ints:
-    """Returns the nodes h - 1, h, .., s, thinned to at most ``MANY_NODES`` steps.
+    """Returns the numbers of reports to evaluate: ``holding`` - 1 to ``size``, in at most ``MANY_NODES`` steps.
 
-    With ``known`` members the nodes start lower, because their answers do not count towards N.
+    If the learner knows the flipped labels of ``known`` members, the range starts lower: their answers are not counted.
     """
     below = 1 + (known + math.ceil(6 * math.sqrt(known)) if known else 0)
     start = np.maximum(0, holding - below)
@@ -209,7 +216,11 @@ def _nodes(size: Ints, holding: Ints, low: Ints, last: Ints, epsilon: float) -> 
 
 
 def _weights(size: Ints, holding: Ints, low: Ints, last: Ints, nodes: Ints) -> Floats:
-    """Returns P(previous node < N <= node) P(at least h reports | N = node), shape of ``nodes``."""
+    """Returns the weight in the bound on delta of each number of reports (node), in the shape of ``nodes``.
+
+    The weight is P(previous node < N <= node) P(at least ``holding`` reports | N = node). N counts the requests that
+    reach the ``low`` members whose flipped labels the learner does not know.
+    """
     logs = log_factorials(int(size.max()))
     start = nodes[:, 0]
     n = start[:, None] + np.arange(1, int((size - start).max()) + 1)
@@ -257,10 +268,10 @@ def _half_widths(variance: Floats, cut: Floats) -> Ints:
 
 
 def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Floats]:
-    """Distribution of the ones among the flipped labels of the low - 1 others, if ``unlike`` of them have label one.
+    """Distribution of how many of ``low`` - 1 members have flipped label 1, if ``unlike`` have true label 1.
 
     Returns:
-        The number of ones that the first column is for, and the probabilities.
+        (start, probabilities), where ``probabilities[i, j]`` is the probability of the count ``start[i] + j``.
     """
     logs = log_factorials(int(low.max()))
 

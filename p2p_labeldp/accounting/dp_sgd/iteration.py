@@ -61,7 +61,10 @@ class Iteration:
         check_number(self.noise_multiplier, "noise_multiplier", above=0)
 
     def mu(self, remaining: int) -> float:
-        """Returns mu_j for an example that is used j = ``remaining`` steps from the end. The last step has j = 1."""
+        """Returns the effective ratio of sensitivity to noise for an example used ``remaining`` steps from the end.
+
+        For an example in the last step, ``remaining`` is 1.
+        """
         check_integer(remaining, "remaining", least=1, most=self.steps)
         return 1.0 / (self.noise_multiplier * math.sqrt(remaining + self.noise_only_steps))
 
@@ -89,7 +92,7 @@ class Iteration:
         return self.epsilon_at(1 + math.floor((1 - exact) * self.steps), delta)
 
     def renyi_at(self, remaining: int, alpha: float) -> float:
-        """Returns Renyi divergence of order ``alpha`` > 1: alpha mu_j^2/2."""
+        """Returns the Renyi divergence alpha mu^2/2 for an example used ``remaining`` steps from the end; alpha > 1."""
         return check_number(alpha, "alpha", above=1) * self.mu(remaining) ** 2 / 2
 
     def random_order_renyi(self, alpha: float) -> float:

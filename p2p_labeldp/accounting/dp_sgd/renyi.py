@@ -38,7 +38,7 @@ LEAST_NOISE, MOST_NOISE = 1e-100, 1e100
 
 @lru_cache(maxsize=4096)
 def log_moment(order: int, noise_multiplier: float, sampling_probability: float) -> float:
-    """Returns (a - 1) RDP(a) of one step at an integer order a >= 1, rounded up."""
+    """Returns (order - 1) times the Renyi divergence of one step, rounded up, for an integer ``order`` >= 1."""
     if order == 1:
         return 0.0
     if sampling_probability == 1.0:
@@ -51,7 +51,7 @@ def log_moment(order: int, noise_multiplier: float, sampling_probability: float)
 
 
 def _log_moment_between(order: float, noise_multiplier: float, sampling_probability: float) -> float:
-    """Returns (a - 1) RDP(a) of one step at any order a > 1, by numerical integration, rounded up."""
+    """Returns (order - 1) times the Renyi divergence of one step, rounded up, by integration; for any order > 1."""
     z, q = noise_multiplier, sampling_probability
     if q == 1.0:
         return order * (order - 1.0) / (2.0 * z**2)

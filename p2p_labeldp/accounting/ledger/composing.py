@@ -32,7 +32,7 @@ AnyRelease = TypeVar("AnyRelease", bound=Release)
 
 
 def epsilon(releases: Counts, view: str, delta: float) -> float:
-    """Returns the smallest epsilon at ``delta`` that is known to hold for all releases together; 0 for none."""
+    """Returns the smallest known bound on epsilon at ``delta`` for all releases together; 0 if nothing was released."""
     target, count = check_delta(delta), sum(releases.values())
     if count <= 1:
         return max((release.epsilon(view, target) for release in releases), default=0.0)

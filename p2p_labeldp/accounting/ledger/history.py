@@ -49,10 +49,10 @@ class History:
         return replace(self, releases=releases, of_peer={**self.of_peer, **changed})
 
     def with_same_flips(self, more: LabelRounds) -> History:
-        """Adds rounds to the last release of labels.
+        """Returns a history in which the last ``LabelRounds`` also has the rounds of ``more``, with the same flips.
 
         Raises:
-            UnsupportedComposition: The last release of labels has other clusters, or there is none.
+            UnsupportedComposition: There is no ``LabelRounds``, or the last one has other clusters or parameters.
         """
         places = [place for place, one in enumerate(self.releases) if isinstance(one, LabelRounds)]
         last = self.releases[places[-1]] if places else None
@@ -67,22 +67,22 @@ class History:
         return replace(self, releases=tuple(releases))
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Returns the largest epsilon of a label."""
+        """Returns epsilon at ``delta`` over all releases, for the label with the largest privacy loss."""
         return max(composing.epsilon(counts, view, delta) for counts in self.worst_counts)
 
     def delta(self, view: str, epsilon: float) -> float:
-        """Returns the largest delta of a label."""
+        """Returns delta at ``epsilon`` over all releases, for the label with the largest privacy loss."""
         return max(composing.delta(counts, view, epsilon) for counts in self.worst_counts)
 
     @property
     def default_delta(self) -> float | None:
-        """1/s^2 for the smallest cluster; None if there is no cluster, or one with a single member."""
+        """1/s^2, where s is the size of the smallest cluster; None if there is no cluster or if s = 1."""
         sizes = [release.smallest for release in self.releases if isinstance(release, LabelRounds)]
         return 1 / min(sizes) ** 2 if min(sizes, default=1) > 1 else None
 
     @property
     def subsets(self) -> set[Subset]:
-        """The sets of releases that contain the same label."""
+        """For each label, the indices of the releases that can contain it. Equal index tuples appear only once."""
         own = set(self.of_peer.values()) or {()}
         return {unnamed + one for unnamed in self.unnamed for one in own}
 
@@ -96,7 +96,7 @@ class History:
 
     @property
     def largest_counts(self) -> Counter[Release]:
-        """Largest number of releases of each kind that a label was in."""
+        """For each kind of release, how many such releases contain the same label, at most."""
         found: Counter[Release] = Counter()
         for counts in self.worst_counts:
             found |= counts

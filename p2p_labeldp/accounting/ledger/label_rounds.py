@@ -74,16 +74,20 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             self.exchange == PERMUTE or any(members.holding_minimum is not None for members in self.clusters)
         ):
             raise UnsupportedComposition(
-                "repeated rounds and a given number of reports need resampling in which all members answer"
+                "rounds above 1, or a value for reports, can be accounted for only if the exchange is 'resample'"
+                " and all members answer"
             )
 
     @property
     def smallest(self) -> int:
-        """Members of the smallest cluster."""
+        """Number of members in the smallest cluster."""
         return min(members.size for members in self.clusters)
 
     def joined(self, other: Release) -> LabelRounds | None:
-        """Returns one release with the clusters of both, or None unless both have the same target and other fields."""
+        """Returns a release with the clusters of ``self`` and of ``other``.
+
+        Returns None if the two differ in more than their clusters, or if they have no target epsilon.
+        """
         if self.target_epsilon is None or not isinstance(other, LabelRounds):
             return None
         if msgspec.structs.replace(self, clusters=other.clusters) != other:
@@ -107,9 +111,10 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return privacy_profile.losses(np.maximum.reduce(profiles))
 
     def is_exact(self, view: str) -> bool:
-        """Whether two classes are released, all members answer, and no cluster is too large for the exact calculation.
+        """Returns whether epsilon and delta against the adversary ``view`` are exact, not upper bounds.
 
-        For a coalition, only the local value is exact.
+        Against the learner alone, this needs two classes, answers from all members, and clusters that are small enough
+        for the exact calculation. Among coalitions, only ``learner+all`` is exact.
         """
         colluders = colluders_of(view)
         if colluders is None:

@@ -146,9 +146,9 @@ def local(classes: Classes) -> Floats:
 
 
 def _convex(profile: Floats) -> Floats:
-    """Largest function below ``profile`` that is convex in e^epsilon and 1 at e^epsilon = 0, at the same points.
+    """Returns the largest profile below ``profile`` that is convex in e^epsilon and equals 1 at e^epsilon = 0.
 
-    Every exact profile has both properties, so an upper bound stays one.
+    Every exact profile has both properties. So if ``profile`` is an upper bound, the result is an upper bound too.
     """
     x, profile = np.append(0.0, np.exp(EPSILONS)), np.append(1.0, profile)
     corners = [0]

@@ -72,7 +72,7 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
         raise NotImplementedError
 
     def joined(self, other: Release) -> Self | None:
-        """Returns one release that bounds both, or None if it does not exist."""
+        """Returns a release whose privacy loss bounds that of ``self`` and that of ``other``; None if there is none."""
         return None
 
     def describe(self) -> str:
@@ -93,7 +93,8 @@ LEAST_NOISE = 0.1
 class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="pure"):
     """Labels released with epsilon-label differential privacy at delta 0, against all adversaries except a curator.
 
-    With ``with_members`` another epsilon holds if members help the learner."""
+    If ``with_members`` is set, it is the epsilon against every adversary other than the learner alone.
+    """
 
     mechanism: str
     """Name of the mechanism, for the reader."""
@@ -114,7 +115,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return self.level if self.with_members is None or view == LEARNER else self.with_members
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Returns ``level`` for one release, and otherwise the epsilon of ``times`` composed randomized responses."""
+        """Returns epsilon of ``times`` releases, composed as randomized responses. One release ignores ``delta``."""
         total = self.times * self._epsilon_each(view)
         if self.times == 1:
             return total
@@ -145,7 +146,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return privacy_profile.losses(privacy_profile.pure(self._epsilon_each(view))).self_compose(self.times)
 
     def is_exact(self, view: str) -> bool:
-        """Returns True for one randomized response."""
+        """Returns True only for a single release by uniform randomized response; other values are upper bounds."""
         return self.mechanism == UNIFORM_RR and self.times == 1
 
     def describe(self) -> str:
@@ -217,7 +218,7 @@ class SeenInPart(Release, frozen=True, kw_only=True):
         return self._seen(view).losses(view)
 
     def is_exact(self, view: str) -> bool:
-        """Returns False: a part may reveal less than its bound allows."""
+        """Returns False: epsilon and delta of this release are only upper bounds."""
         return False
 
     def _seen(self, view: str) -> Release:
