@@ -229,7 +229,7 @@ MODULES = {
 """Old path of a module: its new path."""
 
 STARTED = {"network.learner_process": "engines.processes.learner"}
-"""Modules that ``python -m`` starts elsewhere than where their names went."""
+"""Maps an old path to the module that ``python -m`` starts, where that differs from the entry in ``MODULES``."""
 
 DEFINITIONS: dict[str, dict[str, str]] = {
     "accounting.planning": {
@@ -328,8 +328,8 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "ARGUMENTS": "studies.arguments",
     },
 }
-"""Definitions that left a module: for each module, by its new path, their names and new modules, with ``:NAME`` if the
-name is new too."""
+"""Moved definitions, as {current path of the former module: {name: new module}}. If a definition was also renamed,
+``:NEW_NAME`` follows the new module."""
 
 RENAMED = {
     "Address": "Where",
@@ -387,7 +387,7 @@ RENAMED = {
     "parse_adversary": "parse_party",
     "renaming_field": "naming",
 }
-"""New name of a class or function: its old name. Every module that has the new name also gives the old one."""
+"""Maps the new name of a class or function to its old name. Every module with the new name also exports the old."""
 
 REPLACED = {
     "protocol.gossip": "protocol.gossip.record_set",
@@ -395,11 +395,11 @@ REPLACED = {
     "results": "results.result",
     "studies": "studies.notebook",
 }
-"""Modules whose old path now is a package, which gives their names too."""
+"""Maps an old module path that is now a package to the moved module. The package also exports that module's names."""
 
 
 class _OldPaths(Loader):
-    """Finds a module under its old path, and gives the module under the new one."""
+    """Finds a module under its old path, and returns the module that is at the new path."""
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
@@ -443,7 +443,7 @@ class _OldPaths(Loader):
 
 
 class _WithOldNames(Loader):
-    """Loads a module, and lets it also give old names and the definitions that have left it."""
+    """Loads a module, and keeps its renamed and moved definitions available there under their old names."""
 
     def __init__(self, loader: Any) -> None:
         self._loader = loader

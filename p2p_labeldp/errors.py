@@ -141,7 +141,7 @@ def check_number(
     most: float | None = None,
     below: float | None = None,
 ) -> float:
-    """Returns a finite number within the given limits. NaN and bools are refused."""
+    """Returns ``value`` if it is a finite number within the given limits. NaN and bools are refused."""
     if (
         isinstance(value, bool)
         or not hasattr(value, "__float__")
@@ -160,7 +160,7 @@ def check_number(
 
 
 def check_integer(value: int, field: str, *, least: int, most: int | None = None) -> int:
-    """Returns an integer within the given limits. Bools are refused."""
+    """Returns ``value`` if it is an integer within the given limits. Bools are refused."""
     is_integer = isinstance(value, Integral) and not isinstance(value, bool)
     if not is_integer or value < least or (most is not None and value > most):
         allowed = f"of at least {least}" if most is None else f"from {least} to {most}"

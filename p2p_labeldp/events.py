@@ -73,7 +73,7 @@ class Listening(Event, frozen=True, tag=True):
 
 
 class Opened(Event, frozen=True, tag=True):
-    """The learner opened the round. ``id`` is its id, as in ``Joined``.
+    """The learner opened the round. ``id`` is the first ``SHORT_ID`` hex digits of the learner's id.
 
     ``deadlines`` are the ends of the phases join, exchange, closing and report, in seconds after the opening.
     """
@@ -98,7 +98,8 @@ class Met(Event, frozen=True, tag=True):
 
 
 class Gathered(Event, frozen=True, tag=True):
-    """Number of valid records of its cluster that the peer has half a gossip period before the join deadline."""
+    """Number of valid peer records that the peer holds for its cluster, counted half a gossip period before the join
+    deadline."""
 
     cluster: int
     records: int
@@ -167,10 +168,10 @@ class Ready(Event, frozen=True, tag=True):
 
 
 class Tallied(Event, frozen=True, tag=True):
-    """The ready records that the peer had at the closing deadline, and which of them say that the sender holds an
-    answer.
+    """Ready records that the peer had received by the closing deadline.
 
-    Each has one bit per member, in the order of the roster, starting with the lowest bit of the first byte.
+    ``ready`` marks the members whose record arrived, and ``holding`` those whose record says that they hold an answer.
+    Both fields have one bit per member, in roster order, starting with the lowest bit of the first byte.
     """
 
     ready: bytes
@@ -315,7 +316,7 @@ def decode(line: bytes) -> AnyFact:
     try:
         return _decoder.decode(line)
     except (ValueError, RecursionError) as exc:  # msgspec's errors are ValueErrors
-        raise ConfigurationError(f"no event of a run: {exc}", field="facts.jsonl") from exc
+        raise ConfigurationError(f"a line is not a valid event: {exc}", field="facts.jsonl") from exc
 
 
 def transcript(facts: Iterable[Event]) -> list[bytes]:

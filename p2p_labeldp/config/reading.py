@@ -30,9 +30,9 @@ def load(name_or_path: str | Path, overrides: Sequence[str] = ()) -> Config:
 
     Args:
         name_or_path: A name such as ``breast-cancer``, or a path, which contains a separator or ends in ``.toml``.
-        overrides: Items of the form ``section.key=value``, applied in order. The value is read as TOML or, if it is
-            none, as plain text. ``none`` removes the key, so that its default applies, unless ``none`` is an allowed
-            value. Setting a flip probability removes the target epsilon, and the other way round.
+        overrides: Items of the form ``section.key=value``, applied in order. The value is read as TOML or, if it is not
+            valid TOML, as plain text. ``none`` removes the key, so that its default applies, unless ``none`` is an
+            allowed value. Setting a flip probability removes the target epsilon, and the other way round.
 
     Raises:
         ConfigurationError: The file does not exist or is not valid TOML, a key is unknown, or a value is not allowed.

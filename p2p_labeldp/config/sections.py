@@ -259,8 +259,8 @@ class Network(Section, frozen=True, kw_only=True):
 
 
 class Policy(Section, frozen=True, kw_only=True):
-    """Limits that each peer sets for itself. It takes no part in a round that exceeds one. By default there is no
-    limit."""
+    """Limits that each peer sets for itself. A peer refuses a round that exceeds any of its limits. By default there is
+    no limit."""
 
     PATH: ClassVar[str] = "policy"
 

@@ -56,7 +56,7 @@ class Updates(Section, frozen=True, kw_only=True):
     projection: Annotated[float | None, Real(above=0, at_most=1e100)] = None
     """rho, the norm to which the learner shrinks longer reports, above 0. Default: the largest norm that the mechanism
     can output, so that none is shrunk. A smaller value biases the average, and the command prints a warning with the
-    share."""
+    share of shrunk reports."""
 
     central_epsilon: Annotated[float, Real(above=0)] = 2.0
     """Target of the central guarantee at ``delta``, above 0. It determines the noise. Default 2, about the paper's
@@ -67,7 +67,7 @@ class Updates(Section, frozen=True, kw_only=True):
 
     sigma: Annotated[float | None, Real(at_least=0, at_most=1e100)] = None
     """Standard deviation of the noise on the average. It replaces the noise that the target needs, and the result then
-    states what both guarantee. 0 gives no privacy. Default: the noise for the target."""
+    states the guarantees of both noise levels. 0 gives no privacy. Default: the noise for the target."""
 
     budget: Annotated[float | None, Real(above=0)] = None
     """Largest total local epsilon of a peer, above 0. When it is spent, the peer sends zeros, in messages that look the

@@ -19,8 +19,8 @@ class NonceCache:
 
     A request is accepted from ``created - skew`` to ``expires + skew`` by this computer's clock. Each nonce is
     therefore kept for the validity plus 2 skew after it arrived, and never shorter: a full cache refuses new requests
-    instead of forgetting old ones. The oldest nonce is first, so checking one is enough. If the clock is set back, some
-    nonces are kept longer.
+    instead of forgetting old ones. Nonces are stored oldest first, so the search for expired nonces stops at the first
+    unexpired nonce. If the clock is set back, some nonces are kept longer.
 
     A restart empties the cache, and a replay is not detected after the clock was set back. Actions that must never
     happen twice are therefore also recorded in the peer's ledger.

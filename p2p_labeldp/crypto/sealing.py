@@ -25,8 +25,8 @@ _SUITE = Suite(KEM.X25519, KDF.HKDF_SHA256, AEAD.CHACHA20_POLY1305)
 
 
 def box_info(purpose: str, *parts: bytes) -> bytes:
-    """Returns an ``info`` from the purpose and the recipient. Each part is preceded by its length, so different lists
-    give different results."""
+    """Returns the HPKE ``info`` that binds sealed data to a purpose and to ``parts``, such as a round's id. Each part
+    is preceded by its length, so different lists give different results."""
     framed = [_DOMAIN]
     for part in (purpose.encode(), *parts):
         framed += (len(part).to_bytes(4, "big"), part)

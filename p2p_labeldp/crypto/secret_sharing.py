@@ -2,7 +2,8 @@
 
 A secret of 32 bytes is written as 17 digits to the base 65521, the largest prime below 2^16. Each digit is the value at
 0 of its own random polynomial modulo this prime. A holder's share has the 17 values at its position: 1, 2, ... .
-Secrecy is perfect in a field of any size, and in a small one all shares are one product of integer matrices.
+Secrecy is perfect in a field of any size, and in a small field all shares can be computed as one product of integer
+matrices.
 """
 
 from __future__ import annotations
@@ -71,7 +72,8 @@ def join(shares: Mapping[int, bytes]) -> bytes:
 
 
 def _uniform(randomness: bytes, count: int) -> Numbers:
-    """Returns uniform numbers below the prime. One word in 4,369 is too large and left out, so there are enough."""
+    """Returns ``count`` uniform numbers below the prime. It draws over twice as many 16-bit numbers, which is enough
+    because only 1 in 4,369 is too large and is rejected."""
     stream = hashlib.shake_256(b"p2p-labeldp shares" + randomness).digest(4 * count + 64)
     words = np.frombuffer(stream, dtype="<u2")
     return words[words < PRIME][:count].astype(np.int64)

@@ -15,7 +15,7 @@ IMAGE_USER = 10_001
 
 
 def secrets_owner() -> tuple[int, int]:
-    """Returns uid and gid for secrets and containers: those of the current user, or for root those of the image."""
+    """Returns uid and gid for secrets and containers: the current user's, or the image user's when run as root."""
     return (IMAGE_USER, IMAGE_USER) if os.geteuid() == 0 else (os.geteuid(), os.getegid())
 
 

@@ -1,8 +1,9 @@
 """Writes the Kubernetes files: a Job for the peers, a headless service for their host names, and the learner's Job.
 
 Each pod of peers sees only its own secrets; its node has those of all its pods. The learner's state and result are in
-a volume claim. The pods of one Job can only share a claim, so peers have one if a storage class allows that. Otherwise
-their state exists as long as the pod: a container that crashes continues, but a lost pod loses its ledgers.
+a volume claim. The pods of one Job cannot have separate claims, so the peers get a claim only with a storage class that
+allows sharing. Otherwise their state exists as long as the pod: a container that crashes continues, but a lost pod
+loses its ledgers.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ def check(shards: int) -> None:
 
 
 def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[dict[str, Any]]:
-    """Returns the peers' documents. Create them first: the peers wait for the learner.
+    """Returns the peers' Kubernetes objects. Create them before the learner's: the peers wait for the learner.
 
     With ``storage_class``, which must allow ReadWriteMany, each pod has its own folder in one volume claim.
 
@@ -85,7 +86,7 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
 
 
 def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | None = None) -> list[dict[str, Any]]:
-    """Returns the learner's documents. Create them when the peers run: the learner opens the round when it starts.
+    """Returns the learner's Kubernetes objects. Create them once the peers run: the learner opens the round at once.
 
     Args:
         plan: The deployment.

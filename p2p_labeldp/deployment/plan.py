@@ -1,7 +1,7 @@
 """Assigns peers to containers, creates their keys, and checks resource limits before any file is written.
 
-The person who plans a deployment has every peer's key. So it is for trials, and for one owner of all examples. Peers
-with different owners run ``peer``, each with its own key.
+The person who plans a deployment has every peer's key. So such a deployment suits only trials, or a single owner of all
+examples. Peers with different owners run ``peer``, each with its own key.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ class Plan:
 
 
 def check_sizes(*, peers: int, shards: int) -> None:
-    """Checks limits of all platforms.
+    """Checks the numbers of peers and shards against the limits that apply to both Compose and Kubernetes.
 
     Raises:
         ConfigurationError: There are fewer than two peers, no shard or an empty one, or more peers in a shard than a
@@ -82,13 +82,15 @@ def check_sizes(*, peers: int, shards: int) -> None:
     if peers < 2:
         raise ConfigurationError(f"{peers} given; at least 2 are needed", field="--peers")
     if not 1 <= shards <= peers:
-        raise ConfigurationError(f"{shards} given; 1 to {peers} are allowed, the number of peers", field="--shards")
+        raise ConfigurationError(
+            f"{shards} given; 1 to {peers} are allowed, because each shard needs a peer", field="--shards"
+        )
     largest = -(-peers // shards)
     most = min((OPEN_FILES - SHARED_FILES) // PEER_FILES, 65_535 - FIRST_PORT)
     if largest > most:
         raise ConfigurationError(
-            f"{shards} given, so one container would have {largest} peers; it can open files for {most}. Use"
-            f" {-(-peers // most)} or more",
+            f"{shards} given, so one container would have {largest} peers; its limit of open files allows {most}. Use"
+            f" {-(-peers // most)} or more shards",
             field="--shards",
         )
 
@@ -119,7 +121,7 @@ def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IP
         )
     if containers > COMPOSE_CONTAINERS:
         raise ConfigurationError(
-            f"{shards} given; at most {COMPOSE_CONTAINERS - 1} are possible, because Compose starts"
+            f"{shards} given; at most {COMPOSE_CONTAINERS - 1} are possible, because Compose stalls with more than"
             f" {COMPOSE_CONTAINERS} containers and one is the learner. Put more peers into each, or use Kubernetes",
             field="--shards",
         )

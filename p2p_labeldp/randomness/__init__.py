@@ -82,7 +82,7 @@ def check_seed(seed: int) -> int:
 
 
 def word(seed: int, stream: int, ordinal: int, index: int) -> int:
-    """Returns one 64-bit word of peer ``ordinal``.
+    """Returns one of the four random 64-bit words of peer ``ordinal``.
 
     Raises:
         LocalProtocolError: ``index`` is not 0 to 3; a fifth word would belong to the next peer.
@@ -93,20 +93,19 @@ def word(seed: int, stream: int, ordinal: int, index: int) -> int:
 
 
 def _words_of(seed: int, stream: int, ordinal: int) -> npt.NDArray[np.uint64]:
-    """Returns all words of one peer, shape (4,)."""
+    """Returns all random 64-bit words of one peer, shape (4,)."""
     of_peer: npt.NDArray[np.uint64] = _block(seed, stream, ordinal // PEERS_A_BLOCK)[ordinal % PEERS_A_BLOCK]
     return of_peer
 
 
 @lru_cache(maxsize=KEPT_BLOCKS)
 def _block(seed: int, stream: int, number: int) -> npt.NDArray[np.uint64]:
-    """Draws the words of 256 peers together. That costs as much as one peer's, because creating the generator
-    dominates."""
+    """Draws the random words of 256 peers at once. Creating the generator dominates, so one peer would take as long."""
     return words(seed, stream, number * PEERS_A_BLOCK, PEERS_A_BLOCK)
 
 
 def words(seed: int, stream: int, start: int, count: int) -> npt.NDArray[np.uint64]:
-    """Returns the words of peers ``start`` to ``start + count - 1``, shape (count, 4).
+    """Returns the random 64-bit words of peers ``start`` to ``start + count - 1``, shape (count, 4).
 
     ``integers`` over the full range returns the raw words, four times as fast as ``random_raw``.
     """
@@ -121,7 +120,7 @@ def generator_seed(seed: int, stream: Stream, ordinal: int = 0) -> int:
 
 
 def study_word(seed: int | None, stream: int, ordinal: int, index: int = 0) -> int:
-    """Returns ``word``, or 64 fresh random bits if there is no seed."""
+    """Returns 64 random bits: from the function ``word`` with a seed, otherwise from the operating system."""
     return int.from_bytes(os.urandom(8), "big") if seed is None else word(seed, stream, ordinal, index)
 
 
@@ -279,7 +278,7 @@ def replay(seed: int, ordinal: int, round_number: int = 0) -> Replay:
 def probes(choices: Randomness, *, round_id: bytes, roster: bytes) -> random.Random:
     """Returns the generator that chooses which members a peer probes: the same one after a restart.
 
-    An implementation of ``Randomness`` for version 0.1 has no method for it. Its gossip generator is then used.
+    An implementation of ``Randomness`` for version 0.1 has no method ``probes``, so its gossip generator is used.
     """
     own = getattr(choices, "probes", None)
     found: random.Random = choices.gossip() if own is None else own(round_id=round_id, roster=roster)
@@ -300,8 +299,8 @@ def secure() -> Secret:
 
 
 def bulk_label_words(seed: int | None, start: int, count: int, round_number: int = 0) -> npt.NDArray[np.uint64]:
-    """Returns the words that ``replay(seed, i, round_number)`` uses for the label, for peers ``start`` to ``start +
-    count - 1``.
+    """Returns the random 64-bit words that decide the flip and the selected member, for ``count`` peers from ``start``
+    on. Peer i gets the same words as from ``replay(seed, i, round_number)``.
 
     Without a seed, the words are fresh ones from the operating system.
     """
@@ -311,13 +310,13 @@ def bulk_label_words(seed: int | None, start: int, count: int, round_number: int
 
 
 def bulk_sampling_words(seed: int, start: int, count: int, number: int) -> npt.NDArray[np.uint64]:
-    """Returns the sampling words of peers ``start`` to ``start + count - 1`` in one round of a seeded run, shape
-    (count,)."""
+    """Returns the random 64-bit words that decide whether peers ``start`` to ``start + count - 1`` take part in round
+    ``number`` of a seeded run, shape (count,)."""
     return words(seed, Stream.UPDATES + number, start, count)[:, SAMPLING_WORD]
 
 
 class ShareWords:
-    """Uniform words for the noise shares of all peers in one round of masked sums.
+    """Source of the uniform 64-bit words from which all peers draw their noise shares in one round of masked sums.
 
     Args:
         seed: Seed of the run; None takes words from the operating system.
@@ -337,7 +336,7 @@ class ShareWords:
         return drawn.reshape(count, blocks * WORDS_PER_PEER)[:, :width]
 
     def further(self, peer: int, index: int) -> Iterator[int]:
-        """Yields more words for word ``index`` of a peer."""
+        """Yields extra random 64-bit words, for when a peer's word ``index`` is not enough to decide a noise value."""
         if self._seed is None:
             while True:
                 yield int(self._secret(1)[0])
@@ -359,7 +358,7 @@ class _KeyedShareWords(ShareWords):
 
 
 def own_share_words(choices: Randomness, *, label_id: str, round_id: bytes, roster: bytes) -> ShareWords:
-    """Returns the words of one peer's noise share, as those of peer 0.
+    """Returns the source of random bits for one peer's noise share. In this source the peer has the number 0.
 
     A deployed peer uses new noise for each roster. Otherwise the noise would cancel in the difference of two sums.
     """

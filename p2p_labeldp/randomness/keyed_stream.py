@@ -65,7 +65,7 @@ class _KeyedBits:
         self.capsule = _capsule(self._struct)
 
     def word(self) -> int:
-        """Next 64 bits of the stream for single words."""
+        """Returns the next 64 random bits of the SHAKE-256 stream, which serves single draws."""
         if not self._words:
             stream = hashlib.shake_256(self._key + self._block.to_bytes(8, "big")).digest(8 * BLOCK_WORDS)
             self._words = list(struct.unpack(f"<{BLOCK_WORDS}Q", stream))[::-1]
@@ -73,7 +73,7 @@ class _KeyedBits:
         return self._words.pop()
 
     def words(self, count: int) -> npt.NDArray[np.uint64]:
-        """Next words of the stream for many words, shape (count,)."""
+        """Returns the next ``count`` random 64-bit words of the AES stream, which serves bulk draws."""
         if self._bulk is None:
             from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes  # only learners need it
 

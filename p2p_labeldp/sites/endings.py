@@ -38,7 +38,8 @@ def counted(number: int, thing: str) -> str:
 
 
 async def first_of(work: Awaitable[T], *others: Awaitable[object]) -> T | None:
-    """Returns the result of ``work``, or None if one of the others ends first. Raises what any of them raises."""
+    """Returns the result of ``work``, or None if an awaitable in ``others`` ends first. If the first awaitable to end
+    fails, its exception is raised. The unfinished awaitables are cancelled."""
     main = asyncio.ensure_future(work)
     tasks = [main, *map(asyncio.ensure_future, others)]
     try:

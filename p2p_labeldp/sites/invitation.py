@@ -122,7 +122,8 @@ def opened(text: str) -> Invitation:
     study, added = _converted(tree, Study), _converted(more, Added)
     if len(added.relays) != len(study.relays) or added.learner in (*added.relays, signed.peer_id.hex()):
         raise ConfigurationError(
-            "the learner's key is also that of the office or a relay; other parties must run these", field="learner.id"
+            "the learner's key is also that of the office or a relay; the learner must be a separate party",
+            field="learner.id",
         )
     check_flip_probability(added.flip_probability, len(study.classes))
     low, high = np.array([feature.range for feature in study.features.values()]).T

@@ -61,7 +61,7 @@ class Progress(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Learner:
-    """Learner of one study. Start ``server``, then await ``run``. With the same state file it continues.
+    """Learner of one study. Start ``server``, then await ``run``. A restart with the same state file resumes.
 
     Raises:
         ConfigurationError: The study has ended, or the state file holds another round.
@@ -94,7 +94,8 @@ class Learner:
     async def run(self) -> LearnerRound | None:
         """Returns the round when no further report is expected, or None if the study ends without one.
 
-        Once most members have left, the others have ``LATE_PHASES`` more phases. A learner's outage loses no report.
+        Once most of the round's sites have announced that they are done, the remaining sites have ``LATE_PHASES`` phase
+        lengths to report. An outage of the learner loses no report.
 
         Raises:
             OSError: The state can't be written. No receipt was sent for a report that is not on disk.

@@ -29,7 +29,8 @@ def begin(opening: Opening, agreed: Round, secret: bytes, store: Store) -> None:
 
 
 class LearnerRound:
-    """The round in a learner's state file. After an ``OSError`` it must not be used: it has an unstored report."""
+    """Collects the reports of the round that is stored in the learner's state file. Do not use the object after an
+    ``OSError``: it then holds a report that is not on disk."""
 
     def __init__(self, opening: Opening, agreed: Round, keys: Keys, store: Store) -> None:
         log = store.facts()
@@ -56,7 +57,7 @@ class LearnerRound:
         return max(time.time() - self.agreed.opened.manifest.opened, 0.0)
 
     def accept(self, peer: bytes, report: bytes) -> bytes:
-        """Returns the reply to a report. A receipt is on disk by then."""
+        """Returns the reply to a report. An accepted report is written to disk before its receipt is returned."""
         reply = self.collector.receive(wire.decode(report), peer, self.elapsed)
         self._persist()
         return wire.encode(reply)

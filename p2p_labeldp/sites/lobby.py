@@ -33,7 +33,7 @@ def absent_after(study: Study) -> float:
 
 
 def wrong_clock(ahead: float) -> str:
-    """Describes a clock that is too many seconds ahead of the learner's, or behind it. Empty for other clocks."""
+    """Returns a text on how far a site's clock is from the learner's, or "" if the difference is allowed."""
     if abs(ahead) <= ALLOWED_SKEW_SECONDS:
         return ""
     side = "ahead of" if ahead > 0 else "behind"
@@ -70,7 +70,7 @@ class Lobby:
         self._asked: set[bytes] = set()
 
     def take_list(self, sites: SiteList, now: float) -> None:
-        """Uses a newer site list. The roll call begins again when all sites can have it."""
+        """Adopts a newer site list and cancels the roll call. The next call waits so that sites can fetch the list."""
         self.sites, self.call, self._next_call = sites, b"", now + CALL_PULSES * self._study.pulse
 
     def repeat(self, now: float) -> None:
@@ -89,7 +89,7 @@ class Lobby:
                     self.reaches[site] = hello.reach
 
     def seen(self, now: float) -> set[bytes]:
-        """Returns the admitted sites that have sent a message shortly before ``now``, or later."""
+        """Returns the admitted sites whose last message arrived no earlier than ``now - absent_after(study)``."""
         since = now - absent_after(self._study)
         return {site for site, visit in self.visits.items() if visit.at >= since and site in self.sites.sites}
 
@@ -98,7 +98,7 @@ class Lobby:
         return {site for site in self.seen(now) if not wrong_clock(self.visits[site].ahead)}
 
     def tick(self, now: float) -> LineUp | None:
-        """Begins or ends a roll call. Returns its result if a round starts with it."""
+        """Begins or ends a roll call when due. Returns the roll call's result if a round can start, otherwise None."""
         study, present = self._study, self.present(now)
         longest = CALL_PULSES * study.pulse + (3 + len(study.relays)) * ANSWER_SECONDS
         if not self.call:

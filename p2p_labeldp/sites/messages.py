@@ -91,7 +91,7 @@ class Hello(Record, frozen=True):
 
 
 class Status(Record, frozen=True):
-    """State of the lobby: lines to print, the number of the site list, and the roll call or the site's round.
+    """State of the lobby: lines to print, the version of the site list, and the roll call or the site's round.
 
     ``ahead`` is how many seconds the site's clock is ahead, and ``left_out`` why the last roll call left it out.
     """
@@ -163,7 +163,7 @@ class Forward(Record, frozen=True):
 
 
 class Fetch(Record, frozen=True):
-    """Asks a relay for waiting letters. Has the version of the sender's site list, and replies to earlier letters."""
+    """Asks a relay for waiting letters. Carries the sender's site list version and its replies to earlier letters."""
 
     number: int
     replies: Batch = ()

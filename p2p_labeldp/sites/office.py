@@ -75,7 +75,8 @@ async def application_with(code: str, invitation: Invitation, learner: ServiceCl
             if codes.code_of(envelope) == code:
                 return envelope, open_application(envelope, invitation)[1]
     raise ConfigurationError(
-        f"{code} given, but no waiting site has it; have it read out again, while `join` runs there", field="CODE"
+        f"{code} given, but no waiting site has it; ask the site to read out its code again while `join` runs",
+        field="CODE",
     )
 
 
@@ -85,7 +86,7 @@ async def enter(
     """Adds an entry to the site list, and sends the list to the learner. An empty application removes the site.
 
     The list is saved next to the key first. Otherwise a learner could show an old list, and so make the office sign two
-    that contradict each other.
+    lists that contradict each other.
     """
     sites = sites.newest((await learner.ask(Listed(), Listed)).sites)
     sites = _signed(name, application, sites, key_file, keys)

@@ -28,7 +28,8 @@ PERIODS_A_PHASE = 16  # gossip periods in a phase; about six bring all records t
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Round:
-    """A verified opening. ``rosters`` has the signed roster of each cluster, ``reaches`` the answer of each site."""
+    """A verified opening. ``rosters`` has the signed roster of each cluster, ``reaches`` each site's roll call
+    answer."""
 
     opened: OpenedManifest
     line_up: LineUp

@@ -16,7 +16,8 @@ from p2p_labeldp.sites.invitation import Invitation
 
 
 def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event], keys: Keys, sent: TrafficCount) -> Run:
-    """Returns the run of a round with at least one report. ``sent`` counts from the learner's last start."""
+    """Trains on a round's reports (at least one) and returns the run to save. ``sent`` is the learner's traffic since
+    its last start."""
     study = invitation.study
     settings = config.from_mapping(
         {

@@ -4,7 +4,7 @@ The members of a round follow from these answers, and the learner and every site
 
 1. A pair of sites fails if one of them reached the other neither directly nor through a relay.
 2. While pairs fail, the sites with the most failed pairs are left out.
-3. A cluster has a roster if the remaining sites have enough rows in it, of enough sites.
+3. A cluster has a roster if the remaining sites have enough rows in it, and these rows come from enough sites.
 
 So all members of a roster reach each other. If one of them reached a waiting site whose answer is not shown, the roll
 call is incomplete: the learner cannot leave a site out by dropping its answer.
@@ -56,7 +56,7 @@ SEEN = {
 
 
 class Reach(Record, frozen=True):
-    """A site's answer to a roll call, with the number and digest of its site list.
+    """A site's answer to a roll call, with the version number and digest of its site list.
 
     ``results`` has an item for each site of that list: whether it was reached on any route and waits in the lobby, and
     the result of the direct call.

@@ -78,8 +78,8 @@ class Routes:
     async def ask(self, site: bytes, message: Record, kind: type[R], *, timeout: float, anew: bool = False) -> R:
         """Returns the reply of a site, or raises one of ``FAILURES``.
 
-        The direct route gets ``timeout`` seconds; a relay says itself if the site is not there. The route that worked
-        last is first; with ``anew``, the direct one.
+        ``timeout`` (seconds) applies only to the direct route, because a relay reports an absent site itself. The route
+        that worked last is tried first. With ``anew``, the direct route is tried first.
         """
         first = None if anew else self._worked.get(site)
         for route in sorted(self._routes, key=lambda route: route is not first):
@@ -128,7 +128,8 @@ class Routes:
         raise _Failed(Direct.FORBIDDEN)
 
     def receive(self, sealed: bytes) -> bytes:
-        """Returns the sealed reply to a letter. Raises ``RemoteProtocolError`` unless it is new and from a site."""
+        """Returns the sealed reply to a letter. Raises ``RemoteProtocolError`` unless the letter is recent, is not a
+        replay, and was sent to this site by an admitted site."""
         sites, now = self._sites(), time.time()
         sender, letter = letters.unseal(sealed, keys=self._keys, study=sites.invitation.digest)
         if sender not in sites.sites or letter.to != self._keys.peer_id:

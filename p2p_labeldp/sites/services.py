@@ -70,7 +70,8 @@ class ServiceClient(HttpClient):
 
 
 def proxy_for(service: Service) -> URL | None:
-    """Returns the proxy in ``HTTPS_PROXY``, or in ``HTTP_PROXY`` without TLS, unless ``NO_PROXY`` has the host."""
+    """Returns the proxy in ``HTTPS_PROXY``, or in ``HTTP_PROXY`` for a service without TLS. Returns None if no proxy is
+    set or ``NO_PROXY`` lists the service's host."""
     scheme = "https" if service.secure else "http"
     text = urllib.request.getproxies().get(scheme)
     if text is None or urllib.request.proxy_bypass(service.place()[0]):

@@ -1,6 +1,7 @@
-"""A site from its application to its receipts: lobby, round, vote, and again the lobby if the round was void.
+"""Runs one site of a study: it applies, waits in the lobby, takes part in a round, votes and sends its reports.
 
-Each step is on disk before the next begins, so the same command continues after a crash or a signal.
+After a void round the site returns to the lobby. Each step is on disk before the next begins, so the same command
+continues after a crash or a signal.
 """
 
 from __future__ import annotations
@@ -97,7 +98,7 @@ class Site:
         return No("not in a round")
 
     async def fetch(self, relay: ServiceClient) -> None:
-        """Answers letters at a relay, from the site's admission on."""
+        """Waits until this site is admitted, then fetches and answers the letters that the relay receives for it."""
         while self._state.keys.peer_id not in self._state.sites.sites:  # noqa: ASYNC110  changes once a pulse at most
             await asyncio.sleep(self._study.pulse / 10)
         await self.routes.fetch(relay)
@@ -112,7 +113,7 @@ class Site:
         return "Labels free for this study" if state.attempts() else "Labels free"
 
     async def run(self) -> Ending:
-        """Takes part in rounds until one has reports, or no further one is possible."""
+        """Takes part in rounds until the sites vote to send their reports, or no further round is possible."""
         state, progress = self._state, self._state.progress
         while progress.now.ending is None:
             if progress.now.opening is not None:

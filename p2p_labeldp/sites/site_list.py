@@ -99,7 +99,7 @@ class SiteList:
         return ", ".join(sorted(self.sites[one].name for one in ids))
 
     def version(self, number: int) -> SiteList:
-        """Returns an earlier version, without a signature."""
+        """Returns the site list with only its first ``number`` entries. A shortened list has no signature."""
         return self if number == self.number else SiteList(self.invitation, b"", self.entries[:number])
 
     def extended(self, name: str, application: bytes, office: Keys) -> SiteList:
@@ -107,7 +107,7 @@ class SiteList:
         return self.newest(messages.sign(Entries(self.invitation.digest, (*self.entries, (name, application))), office))
 
     def newest(self, envelope: bytes) -> SiteList:
-        """Returns the newer one of this list and a received one, which can be empty.
+        """Returns the list in ``envelope`` if it is newer, otherwise this list. ``envelope`` can be empty.
 
         Raises:
             RemoteProtocolError: The office did not sign the list for this study, or its content is invalid.

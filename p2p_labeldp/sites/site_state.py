@@ -4,7 +4,7 @@
     row-N.state     ledger, round and receipt of the peer of row N, as for ``peer``
     progress.json   site list, current round, vote, and the proofs of void rounds
 
-The ledgers allow a flipped label in several rounds. ``spent`` is the check that all earlier ones were void.
+The ledgers allow a flipped label in several rounds. The site checks with ``spent`` that all earlier rounds were void.
 """
 
 from __future__ import annotations
@@ -108,7 +108,7 @@ def site_list(directory: Path, invitation: Invitation) -> SiteList:
     """Returns the site list that a site uses. The site can be running."""
     if not confirmed(directory, invitation):
         raise ConfigurationError(
-            f"{str(directory)!r} given; the directory of `join` in this study is needed", field="--state"
+            f"{str(directory)!r} given; use the state directory with which `join` ran for this study", field="--state"
         )
     return SiteList(invitation).newest(saved.read(directory / PROGRESS, Progress()).sites)
 
@@ -118,8 +118,8 @@ def opened(directory: Path, invitation: Invitation, examples: Sequence[Example])
     """Opens and locks a state directory, which is created if it is missing.
 
     Raises:
-        ConfigurationError: It is in use, or has been in a round with other rows or files.
-        LabelAlreadyReleased: It has been in a round of another study.
+        ConfigurationError: The directory is in use, or the rows or state files changed after the site entered a round.
+        LabelAlreadyReleased: The directory was used in a round of another study.
     """
     with ExitStack() as stack:
         try:

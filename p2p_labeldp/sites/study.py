@@ -37,13 +37,15 @@ class Service(Part, frozen=True, kw_only=True):
     address: Annotated[str, Meta(max_length=300)]
     """``https://HOST:PORT`` or ``http://HOST:PORT``."""
     id: Annotated[str, Meta(max_length=300)]
-    """File with the id that ``keygen`` printed, relative to the description; or that id."""
+    """Id that ``keygen`` printed, or the path of a file with this id, relative to the study's description."""
     run_by: Name
-    """Organisation that runs it. Sites decide by it whether learner and relay could work together."""
+    """Organisation that runs the service. Sites use this name to judge whether learner and relay could collude."""
 
     def __post_init__(self) -> None:
         if not self.address.startswith(("https://", "http://")):
-            raise ConfigurationError(f"{self.address!r} given; https://HOST:PORT is needed, or http", field="address")
+            raise ConfigurationError(
+                f"{self.address!r} given; https://HOST:PORT or http://HOST:PORT is needed", field="address"
+            )
         self.place()
         _check_names([self.run_by], "run_by")
 
@@ -64,7 +66,7 @@ class Feature(Part, frozen=True, kw_only=True):
     """Smallest and largest value. A value outside it is refused, because it usually has another unit."""
     unit: Annotated[str, Meta(max_length=80)] = ""
     missing: float | None = None
-    """Value for empty cells. Default: they are refused."""
+    """Value for empty cells. By default empty cells are refused."""
 
 
 class Start(Part, frozen=True, kw_only=True):

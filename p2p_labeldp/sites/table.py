@@ -20,8 +20,8 @@ FIELD = "data.csv"  # as in the errors of the table's reader
 def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
     """Returns the rules for reading the study's columns from a table.
 
-    An empty cell gets the feature's ``missing`` value. Without one it becomes NaN, or with ``fill_gaps`` the middle of
-    the feature's range.
+    An empty cell gets the feature's ``missing`` value. If the feature has no such value, the cell becomes NaN, or with
+    ``fill_gaps`` the middle of the feature's range.
     """
     columns = []
     for name, feature in study.features.items():

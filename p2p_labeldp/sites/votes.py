@@ -1,4 +1,4 @@
-"""The vote after a round, which makes it safe to repeat a lost one.
+"""The vote after a round, which makes it safe to repeat a failed round.
 
 After the closing phase each of the n sites of a round signs one vote, for or against sending the reports. It is on disk
 before it is sent. A site sends reports only when it has seen more than n/2 votes for. It uses its labels in another
@@ -21,8 +21,8 @@ whole study has (epsilon, delta) against the learner, also if it hides votes or 
 The factor A cannot be dropped: each attempt is another chance that enough members hold an answer although some were
 silent. ``tests/sites/test_votes.py`` enumerates both for small rosters.
 
-A site that signs both votes for a malicious learner can break step 1. Against these two only the local epsilon holds in
-any case, and it still does, because a label is flipped once.
+A site that signs both votes for a malicious learner can break step 1. Against such a site and the learner together,
+only the local epsilon is guaranteed anyway. It still holds, because a label is flipped once.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ def covers_all_attempts(study: Study, size: int, flip_probability: float) -> boo
 
 
 def flip_probability(study: Study) -> float:
-    """Returns the study's one flip probability: the largest that a roster needs."""
+    """Returns the flip probability for all rosters of the study: the largest that any planned roster size needs."""
     flip = 0.0
     for size in range(study.minimum_size, min(study.minimum_size + PLANNED_SIZES, study.most_rows) + 1):
         if not flip or not covers_all_attempts(study, size, flip):

@@ -31,14 +31,19 @@ def simulate_attack(
         raise ConfigurationError(f"{name!r} given; one of {', '.join(kinds)} is possible", field="attack")
     if not prior:
         raise ConfigurationError(
-            f"{name} given with --log-prior; the attack needs --dimension, --alpha, or --size, --members, --wrong",
+            f"{name} given with --log-prior; the attack needs --dimension and --alpha, or --size, --members and"
+            " --wrong",
             field="attack",
         )
     words: int = prior["dimension"] if "alpha" in prior else prior["size"]
     sets = 1 if "alpha" in prior else min(MAX_SETS, math.comb(words, prior["members"]))
     most = MAX_WORK // (max(words, sets) * max(1, bound.participations))
     if trials > most:
-        possible = f"1 to {most} are possible" if most else "fewer dimensions or participations are possible"
+        possible = (
+            f"1 to {most} are possible"
+            if most
+            else "even 1 trial is too much work; use fewer dimensions or participations"
+        )
         raise ConfigurationError(f"{trials} given; {possible} here", field="trials")
     mechanism = kinds[name].calibrated(dimension=words, epsilon=bound.epsilon)
     settings: dict[str, Any] = {

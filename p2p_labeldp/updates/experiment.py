@@ -1,8 +1,8 @@
 """Runs private federated learning from configuration to result.
 
-Public are the held-out rows, whose mean and standard deviation standardise the features, the number of peers, and the
-initial model. Everything else in a peer's example is protected, features and label alike. Three guarantees state
-against whom (``guarantees``).
+The number of peers, the initial model and the held-out rows are public. The mean and standard deviation of these rows
+standardise the features. A peer's features and label are both protected. ``guarantees`` computes three guarantees, each
+against its own adversary.
 """
 
 from __future__ import annotations
@@ -65,11 +65,11 @@ class Prepared:
         config: Configuration of the run.
         engine: One of ``ENGINES``.
         split: The data.
-        model: Model that is trained.
+        model: Model to train.
         mechanism: Mechanism with which each peer privatises its update.
-        planned: The rounds as they are accounted for.
+        planned: Inputs of privacy accounting: population, sampling rate, number of rounds and projection.
         noise: Noise that the central target requires, and noise that is used.
-        shrunk_share: Largest share of reports that are clipped to the projection.
+        shrunk_share: Worst-case probability that a report is clipped to the norm ``projection``.
         study: Input of the engines.
         masked: With ``updates.masked``, what the peers run in place of ``mechanism``.
     """
@@ -165,7 +165,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     for name, value in (("projection", planned.projection), ("sigma", noise.sigma)):
         if value > LARGEST_PARAMETER:  # a manifest does not accept it
             raise ConfigurationError(
-                f"{value:g} follows from the other values; at most {LARGEST_PARAMETER:g} is possible",
+                f"the other settings result in {value:g}; at most {LARGEST_PARAMETER:g} is possible",
                 field=f"updates.{name}",
             )
     with renaming_field({"sigma": "updates.sigma"}):

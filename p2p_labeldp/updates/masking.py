@@ -19,7 +19,7 @@ MAX_DIMENSION = 1 << 16  # then a typical coordinate is four steps of the grid; 
 
 
 def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Updates:
-    """Checks the settings for masked updates, and returns those with which the noise is planned.
+    """Checks the settings for masked updates, and returns a copy that is adjusted for planning the noise.
 
     The projection becomes ``max_radius``. Epsilon and delta are reduced by the allowance for discrete noise.
 
@@ -33,7 +33,7 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
         )
     if dimension > MAX_DIMENSION:
         raise ConfigurationError(
-            f"{chosen.model} has {dimension} parameters; under masks at most {MAX_DIMENSION} are possible",
+            f"{chosen.model} has {dimension} parameters; updates.masked allows at most {MAX_DIMENSION}",
             field="updates.model",
         )
     for name in ("budget", "projection"):
@@ -44,13 +44,13 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
             )
     slack = _slack(chosen, dimension)
     if (delta := chosen.delta * math.exp(-slack)) < LEAST_DELTA:
-        raise ConfigurationError(f"{chosen.delta:g} given; under masks a larger one is needed", field="updates.delta")
+        raise ConfigurationError(f"{chosen.delta:g} given; updates.masked needs a larger delta", field="updates.delta")
     epsilon = chosen.central_epsilon - 2 * slack
     return msgspec.structs.replace(chosen, projection=chosen.max_radius, delta=delta, central_epsilon=epsilon)
 
 
 def average_of(config: Config, planned: Rounds, *, dimension: int, sigma: float) -> MaskedAverage:
-    """Returns the masked mechanism whose honest noise shares protect as well as Gaussian noise of ``sigma``."""
+    """Returns a masked average in which the honest peers' noise protects as well as Gaussian noise of ``sigma``."""
     keys = {key: f"mechanism.{key}" for key in ("tolerated_loss", "colluding_share")}
     with renaming_field(keys | {"epsilon": "updates.central_epsilon", "members": "data.peers"}):
         group = Group(planned.population, config.mechanism.tolerated_loss, config.mechanism.colluding_share)
@@ -65,7 +65,8 @@ def average_of(config: Config, planned: Rounds, *, dimension: int, sigma: float)
 
 
 def guarantees(central: Central, average: MaskedAverage, chosen: Updates) -> tuple[Central, Masks]:
-    """Returns the central guarantee, with the allowance for discrete noise added, and its limits on colluders."""
+    """Returns the central guarantee and the guarantees against colluding peers. The central epsilon is raised by the
+    allowance for discrete noise."""
     alone = gaussian_shares.epsilon(
         chosen.delta,
         squared_norm=chosen.rounds * GRID**2,

@@ -42,7 +42,7 @@ class Central(msgspec.Struct, frozen=True, kw_only=True):
     honest_sigma: float
     """Standard deviation that the target requires."""
     reduced: bool
-    """Whether less noise was added. Then ``epsilon`` holds, and the target is missed."""
+    """Whether less noise was added than the target requires. If so, ``epsilon`` holds but misses the target."""
 
 
 class Local(msgspec.Struct, frozen=True, kw_only=True):
@@ -76,7 +76,8 @@ class Reconstruction(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Masks(msgspec.Struct, frozen=True, kw_only=True):
-    """Under masks, the central guarantee also holds against the learner with some of the peers."""
+    """Guarantees of masked updates against a learner that colludes with peers. The central guarantee holds with up to
+    ``colluders`` such peers."""
 
     colluders: int
     """Number of peers that may be malicious and help the learner."""
@@ -106,7 +107,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     projection: float
     """rho, the norm to which reports are clipped."""
     shrunk_share: float
-    """Largest share of reports that were clipped."""
+    """Worst-case probability that a report is clipped to the norm ``projection``."""
     accuracy: Accuracy
     """Accuracy of the models."""
     central: Central

@@ -72,7 +72,7 @@ def test_epsilon_is_infinite_without_noise(capsys):
 
 def test_noise_too_small_for_exact_sums_is_refused(capsys):
     assert main(["federate", "--engine", "population", "--seed", "5", *SMALL, "--set", "updates.sigma=1e-170"]) == 2
-    assert "updates.sigma: 1e-170 given; for 20 reports more than" in capsys.readouterr().err
+    assert "updates.sigma: 1e-170 given; for 20 reports sigma must be above" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -82,7 +82,7 @@ def test_bounds_measured_for_the_same_configuration_are_shown(one, capsys):
         ("facts.jsonl", None, "is not the directory of a saved run: No such file"),
         ("config.json", None, "is not the directory of a saved run: No such file"),
         ("result.json", lambda text: text[:-9], "is not a complete run: result.json: not the result of a run"),
-        ("facts.jsonl", lambda text: text[:-9], "is not a complete run: facts.jsonl: no event of a run"),
+        ("facts.jsonl", lambda text: text[:-9], "is not a complete run: facts.jsonl: a line is not a valid event"),
         ("config.json", lambda text: text[:-9], "is not the directory of a saved run"),
         ("config.json", lambda text: text.replace("15", "16"), "has the config.json of another run"),
     ],

@@ -163,7 +163,7 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
         ("compose", ["--peers", "40", "--subnet", "10.9.0.0/27"], "it has 29 free addresses, and 41 are needed"),
         ("compose", ["--peers", "40", "--subnet", "10.9.0.1/27"], "--subnet: '10.9.0.1/27' given"),
         ("compose", TOO_FEW, "a cluster would have 10 members, and 12 are needed"),
-        ("compose", ["--peers", "4000", "--shards", "2"], "one container would have 2000 peers; it can open files for"),
+        ("compose", ["--peers", "4000", "--shards", "2"], "one container would have 2000 peers; its limit of open"),
         ("compose", ["--peers", "40", "--examples", "nowhere"], "--examples: 'nowhere/0.json' can't be read"),
         ("compose", ["--peers", "40", "--set", f"policy.enrolment_key={'ab' * 32}"], "policy.enrolment_key: given"),
         (

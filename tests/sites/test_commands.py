@@ -118,7 +118,7 @@ def test_an_impossible_study_is_refused(refusal, change, why):
 
 
 def test_each_role_needs_its_own_key(code, refusal):
-    assert "other parties" in refusal("invite", "heart.toml", "--key", "learner.key", "--out", "other.invite")
+    assert "separate party" in refusal("invite", "heart.toml", "--key", "learner.key", "--out", "other.invite")
     for command in (["admit", code], ["relay"], ["learner", "--out", "heart"]):
         assert "--key: 'outsider.key' given" in refusal(*command, "heart.invite", "--key", "outsider.key")
 

@@ -4,9 +4,10 @@
 norm rho, adds the reports up, divides by the expected cohort q N, and adds N(0, sigma^2 I). The divisor is public, and
 the actual cohort size is not. In units of rho this is Gaussian noise of standard deviation z = sigma q N / rho on a
 Poisson sample, T times (``subsampled_gaussian``). It protects a peer against an adversary that sees the models but not
-who took part. Neighbouring runs contain all reports of a peer or none. That the peer is one of the N is public, because
-if all places are taken, another peer would have its place. A budget that ends a peer's participation only lowers its
-probability to take part, whatever happened before. Two accountants give upper bounds, so the smaller one holds.
+who took part. Neighbouring runs contain all reports of a peer or none. Membership among the N peers counts as public:
+if all N places are taken, another peer would replace an absent peer. A budget that ends a peer's participation only
+lowers its probability to take part, whatever happened before. Two accountants give upper bounds, so the smaller one
+holds.
 
 *Local.* The learner sees which report is whose, so the central guarantee does not apply to it. One report has epsilon
 eps1 + eps2 (``separated``), and t reports have exactly t (eps1 + eps2).
@@ -61,7 +62,7 @@ class Rounds:
         population: N, peers that can take part in each round.
         sampling_rate: q, the probability that a peer takes part in a round; above 0 and at most 1.
         rounds: Number of rounds, T.
-        projection: rho, above 0.
+        projection: Norm rho to which reports are clipped, above 0.
 
     Raises:
         ConfigurationError: A number is out of range.
@@ -103,16 +104,16 @@ class Rounds:
         return min(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), accountant).values())
 
     def epsilons(self, *, sigma: float, delta: float) -> dict[str, float]:
-        """Returns upper bounds by the name of the accountant.
+        """Returns each accountant's upper bound on epsilon, keyed by the accountant's name.
 
-        If every peer takes part in every round, this is only ``exact``. Otherwise it is ``rdp``, and ``pld`` unless
-        there is too little noise or there are too many rounds for it.
+        If every peer takes part in every round, the only key is ``exact``. Otherwise the keys are ``rdp`` and ``pld``;
+        ``pld`` is left out if the noise is too small or the rounds are too many for that accountant.
         """
         z = self.noise_multiplier(sigma)
         return dict(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), "tighter"))
 
     def guarantee(self, *, sigma: float, delta: float) -> Guarantee:
-        """Returns the central guarantee by the tighter accountant, which it names."""
+        """Returns the central guarantee with the smallest epsilon, including the name of its accountant."""
         return guarantee_of(self.epsilons(sigma=sigma, delta=delta), delta=delta)
 
     def sigma_for(self, *, epsilon: float, delta: float, accountant: Accountant = "tighter") -> float:
@@ -143,7 +144,7 @@ def _multiplier_for(rate: float, rounds: int, epsilon: float, delta: float, acco
 
 @lru_cache(maxsize=256)
 def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accountant) -> Mapping[str, float]:
-    """Returns the epsilon of each accountant by name. Cached, since it takes up to a second for each seed otherwise."""
+    """Returns the epsilon of each accountant by name. Cached, because the computation takes up to a second."""
     if wanted not in ("tighter", "rdp", "pld"):
         raise ConfigurationError(f"{wanted!r} given; tighter, rdp and pld are possible", field="accountant")
     if rate == 1.0:  # without sampling, T Gaussian mechanisms equal one
@@ -151,7 +152,8 @@ def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accou
     sampled = SubsampledGaussian(noise_multiplier=z, sampling_probability=rate, steps=rounds)
     if wanted == "pld" and z < LEAST_PLD_NOISE:
         raise ConfigurationError(
-            f"noise multiplier {z:g} given; {LEAST_PLD_NOISE:g} and above is possible with pld; use rdp", field="sigma"
+            f"noise multiplier {z:g} given; accountant 'pld' needs at least {LEAST_PLD_NOISE:g}; use 'rdp'",
+            field="sigma",
         )
     of = {}
     if wanted != "pld":
@@ -259,8 +261,8 @@ class PeerLedger:
         return PeerLedger(epsilon=self.epsilon, participations=self.participations + 1, budget=self.budget)
 
     def reconstruction(self, log_prior: float) -> ReconstructionBound:
-        """Bounds how well an adversary with all reports can reconstruct data that it could guess with probability
-        e^log_prior before."""
+        """Bounds the probability that an adversary with all reports reconstructs the peer's data. Without the reports,
+        the adversary succeeds with probability e^log_prior."""
         return ReconstructionBound(log_prior=log_prior, epsilon=self.epsilon, participations=self.participations)
 
 
@@ -280,8 +282,8 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
 
     Args:
         mechanism: Mechanism of the peers. All outputs of its direction must have the same norm.
-        projection: rho.
-        radius: Norm of the update; by default the worst one.
+        projection: Norm rho to which reports are clipped.
+        radius: Norm of the update; by default the norm for which clipping is most probable.
 
     Raises:
         ConfigurationError: Outputs of the direction have different norms (PrivUnitG), or a number is out of range.

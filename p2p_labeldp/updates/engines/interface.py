@@ -60,7 +60,7 @@ class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
     local_rate: float = 0.1
 
     def built(self) -> Model:
-        """Model that is trained."""
+        """Model to train, built from its name and the numbers of features and classes."""
         return regression.build(self.model, features=len(self.shift), classes=len(self.classes))
 
     def manifest(self, *, run_key: bytes, opened: float, nonce: bytes | None = None) -> FederationManifest:
@@ -156,7 +156,7 @@ class UpdateStudy:
 
 
 class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
-    """Input of one peer: its seed and number or its secret, its example, and the learner's address.
+    """Input of one peer: its example, the learner's address, and either a seed with its number or a secret.
 
     ``epsilon`` is the largest epsilon of one report that the peer accepts, ``budget`` that of all reports; None: no
     limit.
@@ -211,7 +211,7 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def _no_update(_parameters: Vector) -> Vector:
-    """Replaces the computation of a peer whose policy refuses the run."""
+    """Always raises. Used as the update function of a peer whose number of features differs from the manifest's."""
     raise ConfigurationError("the manifest expects another number of features than the peer has", field="update")
 
 

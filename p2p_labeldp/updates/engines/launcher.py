@@ -1,4 +1,4 @@
-"""Engine that runs a round with real processes: a learner, a zygote, and a process for each peer that the zygote forks.
+"""Engine that runs all rounds with real processes: a learner, a zygote, and one process per peer, forked by the zygote.
 
 As in the engine for labels, peers get only their own example and the learner's address. Events return through one pipe.
 When the launcher ends, all its processes end.

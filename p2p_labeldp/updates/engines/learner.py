@@ -140,7 +140,7 @@ def _aggregator(
 
 
 def _opened(log: list[Event]) -> tuple[bytes, bytes | None]:
-    """Returns from the log the secret of the run's key, which is erased when the run is over, and the manifest."""
+    """Returns the saved secret of the run's key (zeros once the run is over) and the manifest (None for a new run)."""
     for event in log:
         if isinstance(event, RunClosed):
             return bytes(SEED_BYTES), event.manifest

@@ -16,7 +16,7 @@ from p2p_labeldp.updates.engines.interface import ContributorSpec
 from p2p_labeldp.updates.protocol.manifest import open_federation
 
 NOWHERE = "not-listening", 1
-"""Address that a peer without a listener gives."""
+"""Placeholder address of a peer that accepts no connections."""
 
 
 async def run_contributors(

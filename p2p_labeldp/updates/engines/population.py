@@ -1,8 +1,8 @@
 """Engine that computes all rounds with NumPy arrays, without messages.
 
-The sampling words of all peers are drawn together. Each selected peer then computes and privatises its update with the
-same random numbers as on the other engines. So a seed gives exactly the same model on all engines, and a round costs as
-much as its cohort.
+The random numbers that decide which peers take part are drawn together. Each selected peer then computes and privatises
+its update with the same random numbers as on the other engines. So a seed gives exactly the same model on all engines,
+and the cost of a round grows with the number of selected peers.
 """
 
 from __future__ import annotations
@@ -70,6 +70,6 @@ def play(study: UpdateStudy) -> Trained:
 
 
 def sampled(words: npt.NDArray[np.uint64], manifest: FederationManifest) -> npt.NDArray[np.bool_]:
-    """Returns which peers take part, shape (n,), like ``FederationManifest.takes_part`` for many sampling words."""
+    """Returns whether each peer takes part, given its random 64-bit word; see ``FederationManifest.takes_part``."""
     threshold = int(manifest.sampling_rate * 2**64)
     return np.ones(len(words), dtype=np.bool_) if threshold == 2**64 else np.asarray(words < np.uint64(threshold))

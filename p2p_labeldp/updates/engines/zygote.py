@@ -25,7 +25,7 @@ _decoder = msgspec.msgpack.Decoder(list[ContributorSpec])
 
 
 def warm_up() -> None:
-    """Runs a few peers, so that child processes share what this imports and compiles."""
+    """Runs a few peers before forking, so that child processes inherit the imported modules and compiled code."""
     terms = FederationTerms(
         model="logistic_regression",
         classes=("a", "b"),

@@ -4,8 +4,8 @@ Definition. Let V have a reference distribution that does not depend on the true
 set of outputs with the same reference probability P for every u. With probability p draw V from the reference
 distribution given the cap, otherwise given its complement. Release Z = V / m with E[V | u] = m u, so that E[Z | u] = u.
 Relative to the reference distribution, V has density p/P on the cap and (1-p)/(1-P) off it. If the first is larger, the
-exact epsilon of local privacy is log(p/(1-p)) + log((1-P)/P). For a given cap it determines p. For a small epsilon,
-where p and P differ only in their last digits, it is more precise than p, so mechanisms store it instead.
+exact epsilon of local privacy is log(p/(1-p)) + log((1-P)/P). For a given cap, this epsilon determines p. Mechanisms
+store the exact epsilon instead of p for precision: at a small epsilon, p and P differ only in their last digits.
 
     mechanism          reference distribution    cap of u
     PrivUnit2          uniform on the sphere     <v, u> >= gamma
@@ -34,7 +34,7 @@ Vector = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Direction(ABC):
-    """Private, unbiased draw of a vector that has length 1 in the mechanism's norm.
+    """Mechanism that releases a private, unbiased estimate of a vector of length 1 in the mechanism's norm.
 
     Args:
         dimension: d, 1 to 10^8.
@@ -54,7 +54,8 @@ class Direction(ABC):
         check_number(self.epsilon_exact, "epsilon_exact", above=0)
         if not self.epsilon_exact <= self.epsilon < math.inf:
             raise ConfigurationError(
-                f"{self.epsilon} given; at least {self.epsilon_exact}, the exact epsilon, is possible", field="epsilon"
+                f"{self.epsilon} given; it must be finite and at least the exact epsilon, {self.epsilon_exact}",
+                field="epsilon",
             )
 
     @property
@@ -70,7 +71,7 @@ class Direction(ABC):
     @property
     @abstractmethod
     def log_m(self) -> float:
-        """Logarithm of the debiasing constant m, where E[V | u] = m u."""
+        """Logarithm of the debiasing constant m: the draw V for a direction u has mean m u, and the output is V / m."""
 
     @property
     @abstractmethod
@@ -100,12 +101,12 @@ class Direction(ABC):
 
     @abstractmethod
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Draws Z independently for each row of ``updates``, shape (n, d). The distribution is that of ``privatise``,
+        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
         the random numbers differ."""
 
     @abstractmethod
     def release(self, measured: Measured, scale: float, rng: np.random.Generator) -> Vector:
-        """Draws ``scale`` times Z for a measured update. If its norm is 0, the direction is uniform."""
+        """Returns the update's privatised direction times ``scale``. An update of zeros gets a uniform direction."""
 
     @property
     def log_odds(self) -> float:
@@ -119,7 +120,7 @@ class Direction(ABC):
 
     @property
     def log_densities(self) -> tuple[float, float]:
-        """Logarithms of the density of V relative to the reference distribution, on the cap and off it."""
+        """Log-densities of the output relative to the reference distribution, on the cap and off it."""
         odds = self.log_odds
         return log_sigmoid(odds) - self.log_cap_mass, log_sigmoid(-odds) - self.log_complement
 
@@ -129,7 +130,7 @@ class Direction(ABC):
 
     @property
     def m(self) -> float:
-        """Debiasing constant m, where E[V | u] = m u."""
+        """Debiasing constant m: the draw V for a direction u has mean m u, and the output is V / m."""
         return math.exp(self.log_m)
 
     @property
@@ -198,7 +199,7 @@ class EuclideanDirection(Direction):
         return self.release(self.measure(update), 1.0, rng)
 
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Draws Z independently for each row of ``updates``, shape (n, d). The distribution is that of ``privatise``,
+        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
         the random numbers differ."""
         units, _ = self.unit_rows(updates)
         along, across = self.parts(len(units), rng)
@@ -206,7 +207,7 @@ class EuclideanDirection(Direction):
         return on_grid(place_rows(units, along, across, scale, rng), scale)
 
     def release(self, measured: Measured, scale: float, rng: np.random.Generator) -> Vector:
-        """Draws ``scale`` times Z for a measured update."""
+        """Returns the update's privatised direction times ``scale``."""
         along, across = self.parts(1, rng)
         s = None if across is None else float(across[0])
         scale *= math.exp(-self.log_m)

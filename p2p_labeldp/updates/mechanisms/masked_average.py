@@ -5,7 +5,8 @@ peer takes zeros. Every peer adds a discrete Gaussian with variance v to each nu
 multiplies it by rho / (1024 q N).
 
 So the learner sees neither an update nor who was sampled, and the guarantee of the subsampled Gaussian mechanism holds
-against it too. ``accounting.gaussian_shares`` says which real Gaussian noise the honest shares are as good as.
+against it too. ``accounting.gaussian_shares`` computes the continuous Gaussian noise that gives the same guarantee as
+the honest peers' discrete noise.
 """
 
 from __future__ import annotations
@@ -32,10 +33,10 @@ class MaskedAverage:
 
     Args:
         dimension: Number of coordinates, d.
-        radius: rho.
-        expected_cohort: q N.
+        radius: Norm rho to which updates are clipped.
+        expected_cohort: Expected number of sampled peers, q N.
         group: All N peers.
-        share_variance: v.
+        share_variance: Variance v of the noise that one peer adds to each integer.
 
     Raises:
         ConfigurationError: The sum would not fit into 32 bits.
@@ -62,5 +63,5 @@ class MaskedAverage:
         return np.trunc(clip(update, self.radius, self.dimension) / self.radius * GRID).astype(np.int64)
 
     def noise(self, words: ShareWords, *, members: int) -> Integers:
-        """Returns the sum of the noise shares of the first ``members`` peers of ``words``."""
+        """Returns the total noise that the first ``members`` peers add. ``words`` supplies their random bits."""
         return gaussian_noise(self.share_variance, words, members=members, length=self.dimension)

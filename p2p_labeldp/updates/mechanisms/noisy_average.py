@@ -39,8 +39,8 @@ class NoisyAverage:
 
     Args:
         dimension: Number of coordinates, d.
-        projection: rho, above 0.
-        expected_cohort: q N, above 0.
+        projection: Norm rho to which reports are clipped, above 0.
+        expected_cohort: Expected number of reports in a round, q N, above 0.
         sigma: Standard deviation of the noise on each coordinate of the average, at least 0; 0 is not private.
 
     Raises:
@@ -58,11 +58,12 @@ class NoisyAverage:
         check_number(self.sigma, "sigma", least=0)
 
     def check_reports(self, count: int) -> None:
-        """Raises ``ConfigurationError`` if the noise is too small to add up ``count`` reports as integers."""
+        """Raises ``ConfigurationError`` if the integer sum of ``count`` reports could overflow. The smaller sigma is,
+        the finer the grid and the larger the integers."""
         least = count * self.projection / self.expected_cohort * 2.0**SCALE_BITS / LARGEST_SUM
         if 0 < self.sigma <= least:
             raise ConfigurationError(
-                f"{self.sigma:g} given; for {count} reports more than {least:.3g} is possible, or 0 for no noise",
+                f"{self.sigma:g} given; for {count} reports sigma must be above {least:.3g}, or 0 for no noise",
                 field="sigma",
             )
 
@@ -75,7 +76,7 @@ class NoisyAverage:
         return clip(report, self.projection, self.dimension)
 
     def total(self, reports: Iterable[Vector]) -> Integers | Vector:
-        """Adds up the reports, each within norm rho.
+        """Clips each report to norm rho and adds the reports up.
 
         Returns:
             Shape (d,): multiples of the grid's step, the same in any order of the reports. Without noise, real numbers
@@ -100,7 +101,7 @@ class NoisyAverage:
         return total
 
     def add_noise(self, total: Integers | Vector, rng: np.random.Generator) -> Vector:
-        """Returns the noisy average for a sum of ``total``. On ``rng`` see ``noise_grid``."""
+        """Adds noise to the sum of the reports and divides by the expected cohort. For ``rng`` see ``noise_grid``."""
         noisy = total if self.sigma == 0 else self._grid.release(total.astype(np.int64, copy=False), rng)
         return noisy / self.expected_cohort
 
@@ -114,7 +115,7 @@ class NoisyAverage:
 
 
 def _squares(steps: Integers, limit: int) -> int:
-    """Sum of squares, exact if it is near the limit."""
+    """Returns the sum of the squares of ``steps``. A sum of about ``limit`` or less does not overflow."""
     if limit < LARGEST_SUM:
         return int(np.dot(steps, steps))
     return int(np.dot(steps.astype(object), steps.astype(object)))  # Python's integers have no largest value

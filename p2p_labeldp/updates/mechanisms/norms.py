@@ -1,9 +1,9 @@
 """Checks, measures and clips vectors, in double precision.
 
 Updates can be integers or floats of any width. Values that are not finite are refused before anything is clipped or
-drawn, because NaN passes every check ``x <= limit``. Sums of squares are calculated in float64. If they would leave its
-range, the update is first scaled by a power of two, so that the norm of 1e300 is not infinite and that of 1e-320 is not
-0.
+drawn, because a test ``x > limit`` does not catch NaN. Sums of squares are calculated in float64. If they would leave
+its range, the update is first scaled by a power of two, so that the norm of 1e300 is not infinite and that of 1e-320 is
+not 0.
 """
 
 from __future__ import annotations

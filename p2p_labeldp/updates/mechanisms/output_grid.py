@@ -3,7 +3,7 @@ theory allows.
 
 If two doubles almost cancel, their sum ends in zeros, and a product does not. So the last digits of a coordinate T
 u_i + S w_i show whether u_i is zero and how large it is, at any epsilon. (For Laplace noise: Mironov, "On significance
-of the smallest significant bits for differential privacy", CCS 2012.) On the grid, every direction has the same
+of the least significant bits for differential privacy", CCS 2012.) On the grid, every direction has the same
 possible outputs. A step is about 2^-30 of the output's length, 2^22 times the spacing of doubles. The probabilities of
 a coordinate's values can still differ from those over the reals by about 2^-22.
 

@@ -89,7 +89,7 @@ class PrivUnit2(EuclideanDirection):
         level = math.log(cap_probability) - math.log1p(-cap_probability) + c.log_complement - c.log_mass
         if not level > 0.0:
             raise ConfigurationError(
-                f"{cap_probability} given; more than the cap's share {math.exp(c.log_mass)} is possible",
+                f"{cap_probability} given; it must exceed the cap's share of the sphere, {math.exp(c.log_mass)}",
                 field="cap_probability",
             )
         claim = level + (level - just_below(level))  # includes a margin for rounding errors
@@ -112,7 +112,7 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def log_m(self) -> float:
-        """log m with E[V | u] = m u. Every output has norm 1/m."""
+        """Logarithm of the debiasing constant m, with E[V | u] = m u. Every output has norm 1/m."""
         return privunit_calibration.log_constant(self._cap, self.epsilon_exact)
 
     @property
@@ -127,9 +127,9 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def covariance(self) -> tuple[float, float]:
-        """Variance of Z along u, and in each of the d-1 directions across it: (1 - gamma m) / (d m^2).
+        """Variances of the output along the true direction and in each of the d-1 orthogonal directions.
 
-        Both are equal at the exact optimum, where gamma = m.
+        The second is (1 - gamma m) / (d m^2). The two are equal at the exact optimum, where gamma = m.
         """
         c, d = self._cap, self.dimension
         if d == 1:
@@ -153,11 +153,11 @@ class PrivUnit2(EuclideanDirection):
         return {"gamma": self.gamma}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:
-        """Returns whether <V, u> >= gamma. If gamma rounds to 1, the inner product may round to less, so a margin is
-        allowed."""
+        """Returns whether each output is in the cap of each point: their cosine is at least gamma. The test allows a
+        margin, because the cosine can round to less than 1 where gamma rounds to 1."""
         return np.asarray(outputs @ points.T * self.m >= self.gamma - _ROUNDING - stretch(self.dimension))
 
     def parts(self, count: int, rng: np.random.Generator) -> tuple[Vector, Vector]:
-        """Draws T = <V, u> and sqrt(1 - T^2), each of shape (count,)."""
+        """Draws the cosine T between output and true direction, and the sine sqrt(1 - T^2), each of shape (count,)."""
         off = draw_rare_events(log_sigmoid(-self.log_odds), count, rng)
         return draw_cosines(self._cap, off, rng)

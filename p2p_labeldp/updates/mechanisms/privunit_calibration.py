@@ -1,10 +1,10 @@
 """Chooses the parameters of PrivUnit2 for an epsilon: the cap's ``log_gap`` and the exact epsilon.
 
 Let p be the probability of drawing from the cap and P the cap's mass. The exact epsilon is log(p/(1-p)) + log((1-P)/P).
-For a given cap it determines p, and for a small epsilon, where p and P differ only in their last digits, it is more
-precise.
+For a given cap, this epsilon determines p. It is more precise than p at a small epsilon, where p and P differ only in
+their last digits.
 
-``exact`` spends all of epsilon on it. With p eliminated, the debiasing constant is
+``exact`` sets the exact epsilon to the requested epsilon. With p eliminated, the debiasing constant is
 
     m(gamma) = (e^eps - 1) M / (1 + (e^eps - 1) P),     dm/dgamma = m (d-1) (m - gamma) / (1 - gamma^2)
 
@@ -55,8 +55,10 @@ def exact(dimension: int, epsilon: float) -> tuple[float, float]:
     log_excess = log_expm1(target)
 
     def surplus(log_gap: float) -> float:
-        """Returns a number with the sign of m - gamma. For small caps, where both round to 1, it uses 1 - r and 1 - m r
-        / gamma."""
+        """Returns a number with the sign of m - gamma, the debiasing constant minus the cap's threshold.
+
+        For small caps, m and gamma round to 1, so it compares 1 - r with 1 - m r / gamma; ``Cap`` defines r.
+        """
         c = cap(dimension, log_gap)
         balance = log_excess + c.log_mass
         if log_gap < _HALF:
@@ -81,7 +83,8 @@ def theorem1(dimension: int, epsilon: float) -> tuple[float, float]:
     """
     if check_dimension(dimension) < 3:
         raise ConfigurationError(
-            f"{dimension} given; theorem1 holds from 3 on, exact holds for every dimension", field="dimension"
+            f"{dimension} given; calibration 'theorem1' needs at least 3 dimensions; use calibration 'exact'",
+            field="dimension",
         )
     target = just_below(check_epsilon(epsilon))
     limit = math.sqrt(math.pi / (2.0 * (dimension - 1)))
@@ -117,10 +120,10 @@ def theorem1(dimension: int, epsilon: float) -> tuple[float, float]:
 
 
 def log_constant(c: Cap, level: float) -> float:
-    """Returns log m for odds p/(1-p) = e^level P/(1-P); it is at most 0.
+    """Returns log m <= 0, the log of the debiasing constant, for the cap ``c`` and the exact epsilon ``level``.
 
-    m = M [p/P - (1-p)/(1-P)] and E[V | u] = m u (equation (15)). It is calculated as gamma/r (1 - (1-p)/(1-P)), in
-    which no large logarithms cancel.
+    With odds p/(1-p) = e^level P/(1-P), m = M [p/P - (1-p)/(1-P)] and E[V | u] = m u (equation (15)). m is calculated
+    as gamma/r (1 - (1-p)/(1-P)), in which no large logarithms cancel.
     """
     balance = log_expm1(level) + c.log_mass
     return min(0.0, c.log_gamma + log_sigmoid(balance) - c.log_ratio)

@@ -62,7 +62,7 @@ class PrivUnitG(EuclideanDirection):
         log_excess = log_expm1(target)
 
         def surplus(log_gamma: float) -> float:
-            """log m - log gamma."""
+            """Returns log(m / gamma), debiasing constant over threshold. It is 0 at the best threshold."""
             gamma = math.exp(log_gamma)
             return log_sigmoid(log_excess + float(log_ndtr(-gamma))) - _log_ratio(gamma)
 
@@ -89,7 +89,7 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def sigma(self) -> float:
-        """1/m, the standard deviation of Z across u."""
+        """Standard deviation of the output in each direction orthogonal to the true direction, 1/m."""
         return math.exp(-self.log_m)
 
     @property
@@ -99,7 +99,7 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def covariance(self) -> tuple[float, float]:
-        """Variance of Z along u, (1 + gamma m)/m^2 - 1, and in each direction across it, 1/m^2."""
+        """Output variances: (1 + gamma m)/m^2 - 1 along the true direction, and 1/m^2 in each orthogonal direction."""
         across = self.sigma**2
         return max(0.0, across + (self.gamma * self.sigma - 1.0)), across
 

@@ -81,7 +81,7 @@ class PrivUnitInfinity(Direction):
 
     @property
     def log_m(self) -> float:
-        """log m with E[V | u] = m u. Every entry of every output is 1/m or -1/m."""
+        """Logarithm of the debiasing constant m, with E[V | u] = m u. Every output entry is 1/m or -1/m."""
         return _log_constant(self.dimension, self.threshold_agreements, self.epsilon_exact)
 
     @property
@@ -91,7 +91,7 @@ class PrivUnitInfinity(Direction):
 
     @property
     def variance(self) -> float:
-        """E|Z - u|^2 = d (1/m^2 - 1), Euclidean, for a corner u. For other u it is d/m^2 - |u|^2."""
+        """Mean squared Euclidean error for an input of signs, d (1/m^2 - 1). Another input u has d/m^2 - |u|^2."""
         return self.dimension * math.expm1(-2.0 * self.log_m)
 
     @property
@@ -115,7 +115,7 @@ class PrivUnitInfinity(Direction):
         return maximum(update, self.dimension)
 
     def unit_rows(self, updates: Update) -> tuple[Vector, Vector]:
-        """Checks updates of shape (n, d); returns the rows divided by their largest absolute entries, and these."""
+        """Checks updates of shape (n, d); returns the rows divided by their maximum norms, and the norms."""
         return maximum_rows(updates, self.dimension)
 
     def privatise(self, update: Update, rng: np.random.Generator) -> Vector:
@@ -129,7 +129,7 @@ class PrivUnitInfinity(Direction):
         return self.release(Measured(values=measured.values, norm=1.0, exponent=0), 1.0, rng)
 
     def release(self, measured: Measured, scale: float, rng: np.random.Generator) -> Vector:
-        """Draws ``scale`` times Z for a measured update divided by its norm. An update of zeros gets uniform signs."""
+        """Divides the update by its norm, privatises it and multiplies by ``scale``. Zeros get uniform signs."""
         d, norm = self.dimension, measured.norm if measured.norm > 0.0 else 1.0
         positive = np.empty(d, dtype=np.bool_)
         for start in range(0, d, CHUNK):
@@ -140,7 +140,7 @@ class PrivUnitInfinity(Direction):
         return np.where(positive, amplitude, -amplitude)
 
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Draws Z independently for each row of ``updates``, shape (n, d). The distribution is that of ``privatise``,
+        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
         the random numbers differ."""
         points = check_update(updates, (-1, self.dimension))
         _refuse_outside(float(np.abs(points).max(initial=0.0)))
@@ -151,7 +151,7 @@ class PrivUnitInfinity(Direction):
         return signs
 
     def agreements(self, count: int, rng: np.random.Generator) -> npt.NDArray[np.int64]:
-        """Draws the number of entries in which V agrees with the rounded u, shape (count,)."""
+        """Draws the number of entries in which the output has the sign of the rounded input, shape (count,)."""
         d, k = self.dimension, self.threshold_agreements
         few = draw_rare_events(log_sigmoid(-self.log_odds), count, rng)
         drawn = np.empty(count, dtype=np.int64)
@@ -187,13 +187,16 @@ def _subset(d: int, size: int, rng: np.random.Generator) -> npt.NDArray[np.bool_
 
 
 def _log_tail(d: int, k: int) -> tuple[float, float]:
-    """Returns log P_k, and log of P_k / b_k."""
+    """Returns log Pr[K >= k] and log(Pr[K >= k] / Pr[K = k]) for K ~ Bin(d, 1/2)."""
     log_sum = math.log(float(tail_weights(d, k).sum()))
     return min(log_point(d, k) + log_sum, math.log(0.5)), log_sum
 
 
 def _log_constant(d: int, k: int, level: float) -> float:
-    """Returns log m_k for an exact epsilon: (k/d) (b_k/P_k) / (1 + 1/((e^level - 1) P_k)), because M_k = b_k k/d."""
+    """Returns the log of the debiasing constant m_k for the threshold ``k`` and the exact epsilon ``level``.
+
+    In the module's notation, m_k = (k/d) (b_k/P_k) / (1 + 1/((e^level - 1) P_k)), because M_k = b_k k/d.
+    """
     log_tail, log_sum = _log_tail(d, k)
     return math.log(k / d) + log_sigmoid(log_expm1(level) + log_tail) - log_sum
 

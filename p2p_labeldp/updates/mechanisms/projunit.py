@@ -33,7 +33,7 @@ Projection = Literal["rotation", "gaussian"]
 Vector = npt.NDArray[np.float64]
 
 MAX_ENTRIES = 5 * 10**7
-"""Largest number of entries of W, 0.4 GB."""
+"""Largest number of entries of the projection matrix, 0.4 GB."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,7 +57,8 @@ class ProjUnit:
         check_dimension(self.dimension)
         if self.inner.dimension > self.dimension:
             raise ConfigurationError(
-                f"{self.inner.dimension} given; 1 to {self.dimension}, the dimension, is possible", field="projected"
+                f"{self.inner.dimension} given; it must be between 1 and the dimension, {self.dimension}",
+                field="projected",
             )
         if self.projection not in ("rotation", "gaussian"):
             raise ConfigurationError(
@@ -88,7 +89,7 @@ class ProjUnit:
 
     @property
     def epsilon_exact(self) -> float:
-        """Exact epsilon of a report, given W."""
+        """Exact epsilon of a report for a fixed projection matrix."""
         return self.inner.epsilon_exact
 
     @property
@@ -106,7 +107,7 @@ class ProjUnit:
 
     @property
     def variance(self) -> float:
-        """E|Z - u|^2 over W and R.
+        """Mean squared error of the estimate Z of a direction u, over the random projection W and the report R.
 
         Let S = E|R|^2. For the rotation, E|W^T R|^2 = (d/k) S. For the Gaussian matrix, the part of W^T R along u has
         second moment E<R, Wu/|Wu|>^2, because E|Wu|^2 = 1, and the part across it, which is independent of Wu, has
@@ -125,7 +126,8 @@ class ProjUnit:
         return {**own, **self.inner.summary(), "variance": self.variance}
 
     def draw_projection(self, public: np.random.Generator) -> Vector:
-        """Draws W, shape (k, d), from random numbers that peer and learner share. W must not depend on the update.
+        """Draws the projection matrix W, shape (k, d), from random numbers that peer and learner share. W must not
+        depend on the update.
 
         Raises:
             ConfigurationError: W would have more than 5e7 entries.
@@ -146,7 +148,7 @@ class ProjUnit:
         return self.inner.privatise(self._checked(matrix) @ values.astype(np.float64), rng)
 
     def estimate(self, report: Vector, matrix: Vector) -> Vector:
-        """Returns the learner's estimate Z, shape (d,). Its mean over W and R is update/|update|.
+        """Returns the learner's estimate of update/|update|, shape (d,). It is unbiased over matrix and report.
 
         Raises:
             ConfigurationError: The report or matrix has the wrong shape, or the report has an entry that is not finite.

@@ -46,7 +46,7 @@ class Summed:
 
     Args:
         total: Shape (d,).
-        reports: n.
+        reports: Number of reports, n.
         refused: Number of updates that were not finite.
     """
 
@@ -61,7 +61,7 @@ class ReportSum:
 
     Args:
         mechanism: Mechanism of the peers.
-        projection: rho, above 0.
+        projection: Norm rho to which reports are clipped, above 0.
         mode: "exact", "moments" or "clipped".
 
     Raises:
@@ -120,11 +120,12 @@ class ReportSum:
         return clip(report, self.projection, report.size)
 
     def _spreads(self) -> tuple[float, float]:
-        """Returns the variance of a direction's output on each coordinate, for an update with and without a
-        direction."""
+        """Returns the variance per coordinate of a privatised direction: for a non-zero update, and for zeros."""
         direction = self.mechanism.direction
         if not isinstance(direction, PrivUnit2):
-            raise ConfigurationError("'moments' given; it needs PrivUnit2, use 'exact'", field="mode")
+            raise ConfigurationError(
+                "'moments' given; this mode needs PrivUnit2 as the direction mechanism; use mode 'exact'", field="mode"
+            )
         along, across = direction.covariance
         if abs(along - across) > _ISOTROPIC * across:
             raise ConfigurationError("'moments' given; it needs PrivUnit2 with calibration 'exact'", field="mode")

@@ -35,7 +35,7 @@ Vector = npt.NDArray[np.float64]
 Indices = npt.NDArray[np.int64]
 
 MAX_LEVELS = 1 << 20
-"""Largest k. Rounding then adds at most r_max^2 / 4^21 = 2e-13 r_max^2 to the variance."""
+"""Largest number k of grid intervals. Rounding then adds at most r_max^2 / 4^21 = 2e-13 r_max^2 to the variance."""
 
 MAX_GRID_EPSILON = 40.0
 """Above this epsilon, ScalarRelDP keeps its 13,099 end points. Rounding then adds at most 4.1e-7 r^2 to the
@@ -69,11 +69,11 @@ class GridScalar(ABC):
 
     @abstractmethod
     def end_points(self, indices: Indices) -> Vector:
-        """Returns e_j for the given indices."""
+        """Returns the lengths e_j on the grid that have the given indices j."""
 
     @abstractmethod
     def lower_index(self, radii: Vector) -> Indices:
-        """Returns i < k with e_i <= r <= e_(i+1) for clipped lengths."""
+        """Returns for each clipped length r the index i < k of its grid interval, e_i <= r <= e_(i+1)."""
 
     @property
     @abstractmethod
@@ -88,7 +88,7 @@ class GridScalar(ABC):
     @property
     @abstractmethod
     def scale(self) -> float:
-        """Factor that turns a shifted index or end point into Z."""
+        """Factor that turns a shifted index or end point into the unbiased output."""
 
     @property
     @abstractmethod
@@ -97,12 +97,12 @@ class GridScalar(ABC):
 
     @property
     def epsilon_exact(self) -> float:
-        """log of the odds of J against any one other index: ``epsilon`` minus a margin for rounding errors."""
+        """Log-odds of the true grid index against any single other index: ``epsilon`` minus a rounding margin."""
         return just_below(self.epsilon)
 
     @property
     def log_replace(self) -> float:
-        """log of the probability k / (e^eps + k) that another index replaces J."""
+        """log of the probability k / (e^eps + k) that another grid index replaces that of the rounded length."""
         return log_sigmoid(math.log(self.levels) - self.epsilon_exact)
 
     @property
@@ -130,7 +130,7 @@ class GridScalar(ABC):
 
     @property
     def output_norm(self) -> float:
-        """Largest possible |Z|."""
+        """Largest possible absolute value of an output."""
         low, high = self.output_range
         return max(-low, high)
 
@@ -139,7 +139,7 @@ class GridScalar(ABC):
         return self._debias(self.end_points(np.arange(self.levels + 1)))
 
     def variance(self, radius: float) -> float:
-        """Returns the exact variance of Z for a length, or for r_max if the length is larger."""
+        """Returns the exact variance of the output for the length ``radius``, clipped to ``max_radius``."""
         r = np.minimum(check_radii(np.array([radius])), self.max_radius)
         i = self.lower_index(r)
         rounding = (r - self.end_points(i)) * np.maximum(self.end_points(i + 1) - r, 0.0)
@@ -207,8 +207,8 @@ class ScalarDP(GridScalar):
 
     @classmethod
     def calibrated(cls, *, epsilon: float, max_radius: float, levels: int | None = None) -> ScalarDP:
-        """Returns the mechanism with k = ceil(e^(eps/3)), which is almost optimal for eps >= 2. Below that, k is 1 if
-        that is better."""
+        """Returns the mechanism with ``levels`` grid intervals, by default ceil(e^(eps/3)) up to ``MAX_LEVELS``. The
+        default is almost optimal for eps >= 2. For eps < 2 it is 1 if that gives a smaller worst-case variance."""
         if levels is not None:
             return cls(epsilon=epsilon, max_radius=max_radius, levels=levels)
         exponent = check_epsilon(epsilon) / 3.0
@@ -221,12 +221,12 @@ class ScalarDP(GridScalar):
 
     @property
     def scale(self) -> float:
-        """Factor A in the output Z = A (J' - b). It equals (1+kt)/(1-t) r_max/k."""
+        """Factor A in the output A (randomized index - b). With t = e^-eps it equals (1+kt)/(1-t) r_max/k."""
         return self.max_radius / self.levels / self.weight
 
     @property
     def offset(self) -> float:
-        """Offset b in the output Z = A (J' - b). It equals k(k+1)t / (2(1+kt))."""
+        """Offset b in the output A (randomized index - b). With t = e^-eps it equals k(k+1)t / (2(1+kt))."""
         return 0.5 * self.levels * self.redraw
 
     @property
@@ -267,7 +267,8 @@ class ScalarRelDP(GridScalar):
         last = math.log(self.alpha) + self.levels * math.log(self.nu)
         if not math.log(self.max_radius) <= last + 1e-9 <= math.log(MAX_RADIUS) + 3.0:
             raise ConfigurationError(
-                f"{self.levels} given; alpha nu^levels must reach max_radius, and stay below {MAX_RADIUS:g}",
+                f"{self.levels} given; the last end point, alpha * nu^levels, must be between max_radius and"
+                f" e^3 * {MAX_RADIUS:g}",
                 field="levels",
             )
         points = self.alpha * self.nu ** np.arange(self.levels + 1, dtype=np.float64)
@@ -295,7 +296,7 @@ class ScalarRelDP(GridScalar):
 
     @property
     def scale(self) -> float:
-        """Factor 1/lambda in the output Z = (e_J' - offset) / lambda."""
+        """Factor 1/lambda in the output (randomized end point - offset) / lambda; lambda is ``weight``."""
         return 1.0 / self.weight
 
     @property
@@ -329,7 +330,8 @@ def check_radii(radii: npt.ArrayLike) -> Vector:
     values = np.asarray(radii)
     if values.dtype.kind not in "iuf" or values.ndim != 1:
         raise ConfigurationError(
-            f"{values.dtype} of {values.ndim} dimensions given; numbers are needed", field="radius"
+            f"{values.dtype} of {values.ndim} dimensions given; a one-dimensional array of numbers is needed",
+            field="radius",
         )
     values = values.astype(np.float64)
     if not bool(np.all(np.isfinite(values) & (values >= 0.0))):

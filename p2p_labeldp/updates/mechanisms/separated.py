@@ -97,21 +97,22 @@ class Separated:
 
     @property
     def epsilon_exact(self) -> float:
-        """Exact epsilon. Direction and length can both be computed from the product, so both are spent."""
+        """Sum of the exact epsilons of direction and length, because a report reveals both privatised values."""
         return self.direction.epsilon_exact + self.magnitude.epsilon_exact
 
     @property
     def output_norm(self) -> float:
-        """Largest possible norm of Z, in the direction's norm. Rounding to the grid can add 2^-30 sqrt(d) of it."""
+        """Largest norm of a report, in the direction's norm. Grid rounding can add a share of 2^-30 sqrt(d)."""
         return self.direction.output_norm * self.magnitude.output_norm
 
     def second_moment(self, radius: float) -> float:
-        """Returns E|Z|^2 (Euclidean) = E|D|^2 (Var S + r^2) for an update of norm ``radius``, clipped."""
+        """Returns the mean squared Euclidean norm of a report: E|D|^2 (Var S + r^2) for the privatised direction D, the
+        privatised length S, and the update's norm ``radius`` clipped to r."""
         r = min(radius, self.magnitude.max_radius)
         return self.direction.second_moment * (self.magnitude.variance(radius) + r * r)
 
     def variance(self, radius: float) -> float:
-        """Returns E|Z - w|^2 (Euclidean) for an update w of norm ``radius``, clipped.
+        """Returns a report's mean squared Euclidean error for an update w of norm ``radius``, after w is clipped.
 
         For PrivUnitInfinity it applies to ``radius`` times a corner of the cube. Any other w with that maximum norm has
         a variance that is larger by radius^2 d - |w|^2.

@@ -120,7 +120,7 @@ def place(measured: Measured, along: float, across: float | None, scale: float, 
 
 
 def place_rows(units: Vector, along: Vector, across: Vector | None, scale: float, rng: np.random.Generator) -> Vector:
-    """Does the same as ``place`` for many unit rows, shape (n, d). A row of zeros has no direction."""
+    """Does the same as ``place`` for many unit rows, shape (n, d). A row of zeros gets a uniform direction."""
     out = np.empty_like(units)
     count, dimension = units.shape
     rows = max(1, _ROWS_AT_ONCE // dimension)

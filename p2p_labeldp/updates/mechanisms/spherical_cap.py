@@ -132,7 +132,8 @@ def log_gap_of(gamma: float) -> float:
 
 
 def _slack_series(dimension: int, gap: float) -> float:
-    """Returns (1 - r) / gap by its series in ``gap`` < 1/2, in which every term is positive."""
+    """Returns (1 - r) / gap as a series of positive terms, for ``gap`` = 1 - gamma^2 < 1/2. r is the cap's threshold
+    gamma divided by the mean cosine within the cap."""
     total, coefficient, n = 0.0, 1.0, 1
     while True:
         term = coefficient / (dimension + 2 * n - 1)

@@ -2,8 +2,8 @@
 
 Definition. Starting from theta, take s steps of gradient descent at rate r on the mean loss of the peer's own rows. The
 update is (theta - theta_s) / (r s): the mean of the gradients on the way, and for one step the gradient. An update that
-is not finite is refused first, because NaN passes every comparison. Then the whole vector is clipped to norm r_max.
-Clipping layer by layer would bound a different norm than the one that is accounted for.
+is not finite is refused first, because a test ``norm > limit`` does not catch NaN. Then the whole vector is clipped to
+norm r_max. Clipping layer by layer would bound a different norm than the one that is accounted for.
 
 Source: Bhowmick et al., arXiv 1812.00984, section 4; McMahan et al., "Communication-efficient learning of deep
 networks", 2017 (several local steps).
@@ -26,9 +26,9 @@ class LocalUpdate:
 
     Args:
         model: Model whose gradient is used.
-        max_radius: r_max, above 0.
-        steps: s, at least 1.
-        rate: r of the local steps, above 0. A single step does not depend on it.
+        max_radius: Norm r_max to which the update is clipped, above 0.
+        steps: Number s of local steps, at least 1.
+        rate: Step size r of the local steps, above 0. A single step does not depend on it.
 
     Raises:
         ConfigurationError: A number is out of range.

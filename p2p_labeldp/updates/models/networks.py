@@ -50,11 +50,11 @@ class Network:
     """Layers of a network.
 
     Args:
-        side: s; divisible by 2 once for each convolution.
-        channels: c.
-        filters: f of each convolution.
+        side: Width and height s of an image, in pixels; divisible by 2 once for each convolution.
+        channels: Number c of channels of an image.
+        filters: Number f of filters of each convolution.
         dense: Units of each dense layer. The last number is that of the classes.
-        kernel: k, odd.
+        kernel: Width and height k of a convolution kernel, odd.
         normalised: Whether responses are normalised.
 
     Raises:
@@ -74,12 +74,14 @@ class Network:
             for one in value if isinstance(value, tuple) else (value,):
                 check_integer(one, name, least=1)
         if not self.dense or self.dense[-1] < 2:
-            raise ConfigurationError(f"{self.dense} given; at least 2 classes at the end are needed", field="dense")
+            raise ConfigurationError(
+                f"{self.dense} given; the last entry is the number of classes and must be at least 2", field="dense"
+            )
         if self.kernel % 2 == 0:
             raise ConfigurationError(f"{self.kernel} given; an odd number is possible", field="kernel")
         if self.side % 2 ** len(self.filters):
             raise ConfigurationError(
-                f"{self.side} given; a multiple of {2 ** len(self.filters)} is needed, as convolutions halve it",
+                f"{self.side} given; a multiple of {2 ** len(self.filters)} is needed, as each pooling halves the side",
                 field="side",
             )
 
@@ -195,8 +197,10 @@ def _jax() -> Any:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Calls:
-    """Compiled functions: gradients of (layers, images (n, m, s, s, c), labels (n, m)), and logits of (layers,
-    images)."""
+    """Compiled JAX functions of a network: ``gradients(layers, images, labels)`` and ``logits(layers, images)``.
+
+    For n peers with m rows each, ``gradients`` takes images (n, m, side, side, channels) and labels (n, m).
+    """
 
     gradients: Any
     logits: Any

@@ -75,7 +75,7 @@ class LogisticRegression:
         return np.zeros(self.dimension)
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
-        """Returns the mean of (p - y) (x, 1) over the rows."""
+        """Returns the gradient of the mean loss: the mean of (probability of class 1 - label) (x, 1) over rows x."""
         with np.errstate(over="ignore", invalid="ignore"):  # the caller refuses the result before clipping
             gaps = _sigmoid(features @ parameters[:-1] + parameters[-1]) - labels
             return np.append(gaps @ features, gaps.sum()) / len(labels)
@@ -111,7 +111,7 @@ class MultinomialRegression:
         return np.zeros(self.dimension)
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
-        """Returns the mean of (p - e_y) (x, 1)^T over the rows, flattened class by class."""
+        """Returns the mean of (class probabilities - one-hot label) (x, 1)^T over rows x, flattened class by class."""
         with np.errstate(over="ignore", invalid="ignore"):
             logits = self._logits(parameters, features)
             gaps = np.exp(logits - logits.max(axis=1, keepdims=True))

@@ -20,7 +20,8 @@ crashes later continues from the checkpoint. So the noise of a round is only rel
 Participations count for the local guarantee, which is about everything the learner can decrypt. An update counts when
 it arrives, even if it is too late for the average or if its round never ends. A late update is saved immediately,
 because its peer does not send it again. If the learner crashes during a round, its updates count when they arrive
-again. If one never does, or belonged to a round that was over before the crash, only the peer's own ledger contains it.
+again. If an update never arrives again, or belonged to a round that was over before the crash, only the peer's own
+ledger contains it.
 """
 
 from __future__ import annotations

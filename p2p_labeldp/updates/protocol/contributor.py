@@ -160,7 +160,7 @@ class Contributor(StateMachine):
     # -- polling ---------------------------------------------------------------------------------------------------
 
     def _go(self, event: str) -> None:
-        """Changes the state by the table.
+        """Moves to the state that ``TRANSITIONS`` gives for ``event``.
 
         Raises:
             LocalProtocolError: The transition is illegal; nothing has changed.

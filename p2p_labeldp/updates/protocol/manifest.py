@@ -96,7 +96,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
 
     @property
     def planned(self) -> Rounds:
-        """The rounds as they are accounted for."""
+        """Inputs of privacy accounting: population, sampling rate, number of rounds and projection."""
         return Rounds(
             population=self.population,
             sampling_rate=self.sampling_rate,
@@ -106,7 +106,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
 
     @property
     def average(self) -> NoisyAverage:
-        """Computes the average of a round's reports."""
+        """Mechanism with which the learner clips and averages a round's reports and adds noise."""
         return NoisyAverage(
             dimension=self.dimension,
             projection=self.projection,
@@ -115,7 +115,8 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
         )
 
     def takes_part(self, word: int) -> bool:
-        """Returns whether a peer with this sampling word takes part. The probability is q, or less by at most 2^-64."""
+        """Returns whether a peer that drew the uniform 64-bit number ``word`` takes part. The probability is
+        ``sampling_rate``, or less by at most 2^-64."""
         return word < int(self.sampling_rate * 2**64)
 
     def step(self, parameters: Vector, average: Vector) -> Vector:
@@ -238,7 +239,7 @@ def seal_contribution(
 def open_contribution(
     box: bytes, *, peer_id: bytes, dimension: int, round_id: bytes, keys: KeyRing
 ) -> tuple[int, Vector | None]:
-    """Decrypts a peer's answer; returns its number and its update, or None if it has none.
+    """Decrypts a peer's answer; returns the peer's number and its update. The update is None if it sent none.
 
     Raises:
         AuthenticationFailed: Decryption failed, or the answer was made for another peer or round.

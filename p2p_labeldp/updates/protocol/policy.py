@@ -31,7 +31,7 @@ class UpdatePolicy:
         check_limit(self.epsilon, "epsilon")
 
     def pinned(self, *, classes: tuple[str, ...], features: int, learner: bytes) -> UpdatePolicy:
-        """Returns the same policy with values for the limits that are None."""
+        """Returns a copy of the policy in which each argument fills the field of its name, if that field is None."""
         return replace(
             self,
             classes=classes if self.classes is None else self.classes,

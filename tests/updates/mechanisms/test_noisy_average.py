@@ -107,7 +107,7 @@ def test_noise_too_small_for_exact_sums_is_refused():
     tiny = NoisyAverage(dimension=3, projection=5.0, expected_cohort=4.0, sigma=1e-10)
     report = np.array([5.0, 0.0, 0.0])
     assert tiny.release([report], np.random.default_rng(0)) == pytest.approx(report / 4, abs=1e-9)
-    with pytest.raises(ConfigurationError, match=r"sigma: 1e-10 given; for 1000 reports more than .* or 0"):
+    with pytest.raises(ConfigurationError, match=r"sigma: 1e-10 given; for 1000 reports sigma must be above .* or 0"):
         tiny.check_reports(1000)
     with pytest.raises(ConfigurationError, match="sigma: "):
         tiny.release([report] * 1000, np.random.default_rng(0))

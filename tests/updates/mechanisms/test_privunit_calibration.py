@@ -71,7 +71,7 @@ def test_theorem1_is_refused_where_it_does_not_hold():
         2.093, abs=1e-3
     )
     for dimension in (1, 2):
-        with pytest.raises(ConfigurationError, match=r"dimension: . given; theorem1 holds from 3 on"):
+        with pytest.raises(ConfigurationError, match=r"dimension: . given; calibration 'theorem1' needs at least 3"):
             theorem1(dimension, 1.95)
     assert theorem1(3, 1.95)[1] > 0
 
