@@ -396,6 +396,6 @@ def test_more_than_two_classes_run_the_same_on_machines_and_arrays(name, classes
 def test_a_flip_that_would_tell_the_label_of_so_many_classes_is_refused():
     experiment.prepare(config.load("iris", ["mechanism.flip_probability=0.6"]), engine="population", seed=0)
     with pytest.raises(
-        ConfigurationError, match=r"mechanism\.flip_probability: 0\.7 given; 0 to 0\.666667 is possible"
+        ConfigurationError, match=r"mechanism\.flip_probability: 0\.7 given; with 3 classes it must be 0 to 0\.666667"
     ):
         experiment.prepare(config.load("iris", ["mechanism.flip_probability=0.7"]), engine="population", seed=0)

@@ -69,7 +69,7 @@ class NetworkSource:
             raise ConfigurationError(f"{self.engine!r} given; one of {', '.join(ENGINES)} is needed", field="engine")
         if not LEAST_SIZE <= self.cluster_size <= MAX_CLUSTER_SIZE:
             raise ConfigurationError(
-                f"{self.cluster_size} given; {LEAST_SIZE} to {MAX_CLUSTER_SIZE} are possible among real peers",
+                f"{self.cluster_size} given; a cluster of real peers needs {LEAST_SIZE} to {MAX_CLUSTER_SIZE} members",
                 field="cluster_size",
             )
         if not LEAST_SIZE <= self.peers <= MAX_PEERS:
@@ -81,11 +81,12 @@ class NetworkSource:
         return max(1, self.peers // self.cluster_size)
 
     def whole_rounds(self, trials: int) -> int:
-        """Rounds ``trials`` up to a number of clusters that fills whole rounds."""
+        """Returns ``trials`` rounded up to a multiple of the number of clusters in a round."""
         return math.ceil(trials / self.clusters) * self.clusters
 
     def draw_rounds(self, *, labels: Array) -> Rounds:
-        """Observes one new cluster for each row of ``labels``, shape (rows, s); rows fill whole rounds.
+        """Runs one new cluster for each row of ``labels``, shape (rows, cluster size), and returns the observations.
+        The number of rows must be a multiple of the number of clusters in a round.
 
         Lost reports, which can occur on a busy computer, count as not observed.
 
@@ -95,7 +96,9 @@ class NetworkSource:
         """
         if labels.ndim != 2 or labels.shape[1] != self.cluster_size or len(labels) % self.clusters:
             raise ConfigurationError(
-                f"shape {labels.shape} given; ({self.clusters} x rounds, {self.cluster_size}) is needed", field="labels"
+                f"shape {labels.shape} given; {self.cluster_size} columns and a multiple of {self.clusters} rows"
+                " are needed",
+                field="labels",
             )
         batches = labels.reshape(-1, self.clusters * self.cluster_size)
         runs = []

@@ -86,7 +86,8 @@ def phases(
 
 
 def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs: int = 0) -> Pace:
-    """Returns the configured lengths, and the defaults of ``phases`` for the others, with time for pair masks."""
+    """Returns the length of each phase: the value in ``config`` if it is set, otherwise the default of ``phases``. On
+    the engine ``processes``, the defaults are extended by the time to compute ``pairs`` pair masks of masked sums."""
     more = pairs / PAIRS_A_SECOND if engine == "processes" else 0.0
     given = config.exchange.deadlines
     chosen = phases(

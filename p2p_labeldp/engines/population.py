@@ -4,7 +4,7 @@
 equal, contiguous clusters and returns only what the learner can distinguish. Its memory is constant, so it is used for
 audits and for 10^7 peers and more.
 
-Peers have the indices 0 .. n - 1. Peer i uses the same random words as in any other engine
+Peers have the indices 0 .. n - 1. Peer i uses the same 64-bit random numbers, or words, as in any other engine
 (``randomness.bulk_label_words``): word 0 decides its flip, and word 1 selects a member of its cluster, sorted by index.
 """
 
@@ -76,7 +76,7 @@ def play(
         seed: Seed of all random choices; None for randomness of the operating system.
         round_number: Number of the round. Different rounds have different random choices.
         exchange: ``resample`` (Algorithm 2), or ``permute`` for a uniformly random permutation in each cluster, as by a
-            trusted shuffler. The permutation sorts the members by their random words. Two equal words, which have a
+            trusted shuffler. The permutation sorts the members by a 64-bit random number each. Ties, which have a
             probability below s^2/2^65, are sorted by index.
         num_classes: K, the number of classes.
 
@@ -88,7 +88,7 @@ def play(
     true, cluster = _checked_labels(labels, num_classes), np.asarray(clusters)
     if true.ndim != 1 or cluster.shape != true.shape:
         raise ConfigurationError(
-            f"shapes {true.shape} and {cluster.shape} given; one cluster for each of n labels is needed",
+            f"shapes {true.shape} and {cluster.shape} given; labels and clusters must both have shape (n,)",
             field="clusters",
         )
     sizes = _sizes(cluster, len(flip_probabilities))
@@ -118,11 +118,12 @@ def count_ones(
     exchange: str = "resample",
     first_cluster: int = 0,
 ) -> Iterator[npt.NDArray[np.int64]]:
-    """Computes one round of many equal clusters with binary labels, and yields the number of reported ones per cluster.
+    """Computes one round of equal-sized clusters with binary labels. Yields, for each cluster, the number of reports
+    that have label 1.
 
     Cluster c contains the peers c s .. c s + s - 1. So the results are exactly those of ``play`` with
     ``clusters = repeat(range(C), s)``. The round is computed in blocks of whole clusters. The memory does not depend on
-    the number of clusters: it is one chunk of random words, and 10 bytes per peer of a block.
+    the number of clusters: it is one chunk of random numbers, and 10 bytes per peer of a block.
 
     Args:
         labels: True labels, shape (clusters, s), or (s,) if all clusters have the same labels, as in an audit. Can be a
@@ -131,7 +132,7 @@ def count_ones(
         clusters: Number of clusters.
         seed: Seed of all random choices.
         round_number: Number of the round. Different rounds have different random choices.
-        exchange: ``resample`` or ``permute``. A permutation does not change the number of ones.
+        exchange: ``resample`` or ``permute``. A permutation does not change the counts.
         first_cluster: Number of the first cluster, to compute a part of a larger population.
 
     Yields:
@@ -218,5 +219,7 @@ def _checked_labels(labels: Labels, num_classes: int) -> npt.NDArray[np.uint8]:
 
 def _sizes(clusters: npt.NDArray[np.integer[Any]], count: int) -> npt.NDArray[np.intp]:
     if clusters.dtype.kind not in "iu" or (clusters.size and not 0 <= clusters.min() <= clusters.max() < count):
-        raise ConfigurationError(f"ids 0 to {count - 1} are needed, one flip probability for each", field="clusters")
+        raise ConfigurationError(
+            f"ids 0 to {count - 1} are needed, because {count} flip probabilities are given", field="clusters"
+        )
     return np.bincount(clusters, minlength=count)

@@ -35,7 +35,7 @@ class PopulationSource:
         seed: Seed of all random choices.
         exchange: ``resample``, or ``permute``, which an audit of the resampling must catch.
         first_round: Round number of the first draw, to keep apart sources that share a seed.
-        drawn: Called with the number of further rounds as they are drawn.
+        drawn: Called after each batch of rounds with the number of rounds in it.
     """
 
     cluster_size: int
@@ -47,8 +47,8 @@ class PopulationSource:
     _draws: int = field(default=0, init=False)
 
     def draw_ones(self, *, ones: int, rounds: int) -> Array:
-        """Returns the number of reported ones in each new round, shape (rounds,). The first ``ones`` members have label
-        1.
+        """Runs new rounds in which the first ``ones`` members have label 1. Returns the number of reports of label 1 in
+        each round, shape (rounds,).
 
         Raises:
             ConfigurationError: ``ones`` or ``rounds`` out of range.

@@ -88,7 +88,8 @@ def play(
 def weights(
     mechanism: MaskedFeatureSums, rows: Integers, labels: Labels, *, seed: int | None
 ) -> npt.NDArray[np.float64]:
-    """Releases the sums of ``rows``, and returns the weights of the model that is fitted to them, shape (K, d + 1)."""
+    """Releases noisy per-class sums of the feature ``rows``, and returns the weights of a linear model fitted to these
+    sums, shape (classes, features + 1)."""
     sums = mechanism.release(rows, labels, ShareWords(seed))
     deviation = math.sqrt(len(rows) * mechanism.share_variance)
     return from_sums.fit(rows / GRID, sums / GRID, deviation=deviation / GRID, rng=np.random.default_rng(seed))
@@ -97,7 +98,8 @@ def weights(
 def model_labels(
     mechanism: MaskedFeatureSums, features: npt.NDArray[np.float64], labels: Labels, *, seed: int | None
 ) -> Integers:
-    """Returns the label that the model of the sums predicts for each peer, so that any other model can be trained."""
+    """Fits a linear model to noisy per-class feature sums, and returns its predicted label for each peer. Any other
+    model can be trained on these labels."""
     scale = features.std(axis=0)
     rows = to_integers((features - features.mean(axis=0)) / np.where(scale > 1e-12, scale, 1.0))
     return np.asarray((rows @ weights(mechanism, rows, labels, seed=seed).T).argmax(axis=1))

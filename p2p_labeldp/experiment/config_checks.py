@@ -30,7 +30,7 @@ def supported(config: Config, engine: str) -> None:
         )
     if kind != central_mechanisms.RESAMPLING and config.exchange.kind == PERMUTE:
         raise ConfigurationError(
-            f"{PERMUTE!r} given with mechanism.kind {kind!r}, which exchanges nothing; it goes with 'resampling'",
+            f"{PERMUTE!r} given with mechanism.kind {kind!r}, which exchanges nothing; use kind 'resampling'",
             field="exchange.kind",
         )
     if config.exchange.kind == PERMUTE and engine != "population":
@@ -62,7 +62,7 @@ def flip(config: Config, num_classes: int) -> None:
     most = randomized_response.largest_flip(num_classes)
     if flip is not None and flip > most:
         raise ConfigurationError(
-            f"{flip} given; 0 to {most:.6g} is possible with {num_classes} classes", field="mechanism.flip_probability"
+            f"{flip} given; with {num_classes} classes it must be 0 to {most:.6g}", field="mechanism.flip_probability"
         )
 
 

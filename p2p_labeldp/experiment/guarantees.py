@@ -15,7 +15,7 @@ from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 
 class Guarantees(TypedDict):
-    """The fields of ``Result`` with these names."""
+    """The fields of ``Result`` that hold a round's privacy guarantees and noisy counts."""
 
     clusters: list[ClusterResult]
     views: list[ViewResult]

@@ -99,7 +99,7 @@ def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
 def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
     """Runs the round with processes, and computes its guarantees as soon as a peer has accepted its roster.
 
-    They depend only on the sizes of the clusters. The result is in caches, so the final account finds it there if all
+    The guarantees depend only on the cluster sizes and are cached. The accounting after the round reuses them if all
     peers joined, and otherwise computes the guarantees of the actual rosters.
     """
     accounting = threading.Thread(target=_account_for_plans, args=(prepared,), daemon=True)
@@ -139,7 +139,8 @@ def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
 
 
 def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
-    """Returns the learner's reports as arrays. With masked counts, a report's target is its cluster's distribution."""
+    """Returns the learner's reports as arrays. With masked counts, each report also gets a soft training target: the
+    label distribution estimated from its cluster's noisy counts."""
     reports, width = collected.reports, prepared.study.features.shape[1]
     clusters, counts, targets = np.array([report.cluster for report in reports], dtype=np.int64), None, None
     if collected.counted:
@@ -237,7 +238,7 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _CentralFacts:
-    """Creates the events while they are read."""
+    """Iterable that creates the events of a central release on demand."""
 
     played: central_release.CentralRelease
 
@@ -247,7 +248,7 @@ class _CentralFacts:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _PopulationFacts:
-    """Creates the events while they are read, because a million peers have four million."""
+    """Iterable that creates a round's events on demand, because a million peers have four million events."""
 
     played: population.Round
     taking_part: npt.NDArray[np.bool_]
@@ -267,7 +268,7 @@ Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
 
 
 def released(prepared: Prepared, release: Release) -> Noisy:
-    """Returns the reports that a function gives for each cluster, in place of a round."""
+    """Applies ``release`` to the true labels of each cluster, and returns the results as reports. No round is run."""
     labels = prepared.study.labels
     reported = np.empty(len(labels), dtype=np.int64)
     for cluster in range(len(prepared.sizes)):

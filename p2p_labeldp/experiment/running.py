@@ -174,10 +174,10 @@ def versions() -> dict[str, str]:
 
 @dataclass(frozen=True, slots=True)
 class _Shareable:
-    """Events without those that tell which member each peer asked.
+    """The events of a run, except those that reveal which member each peer asked.
 
     Such events would link a report to the owner of its label. The saved run would then guarantee the local epsilon
-    only. The learner's own exchanges stay.
+    only. Events about the learner's own requests are kept.
     """
 
     facts: Iterable[Event]

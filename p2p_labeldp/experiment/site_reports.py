@@ -31,7 +31,8 @@ def learn_from_sites(
     relay: bool,
     notes: list[str],
 ) -> Run:
-    """Returns the run of a study's last round. It has no accuracy, because the learner has no true labels."""
+    """Trains a model on the reports of a study's last round, and returns it in a ``Run`` with the guarantees. Accuracy
+    is not measured, because the learner has no true labels."""
     reports, rosters = collected.reports, collected.rosters
     noisy = Noisy(
         peers=[report.peer for report in reports],

@@ -77,7 +77,7 @@ def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, flo
 
 
 def _labels_kept_in_place(prepared: Prepared) -> list[str]:
-    """Advises UniformRR if it gives a useful model of the held-out rows alone; otherwise returns nothing.
+    """Returns a note that recommends UniformRR if a trial on the held-out rows gives a useful model, otherwise [].
 
     Members of a cluster report each other's labels. If clusters mix the classes, a model learns little from that, even
     without flips. UniformRR leaves each label with its own row, and flips more of them. The labels of the held-out rows

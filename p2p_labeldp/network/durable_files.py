@@ -16,7 +16,7 @@ def sync(path: Path) -> None:
 
 
 def replace(path: Path, content: bytes) -> None:
-    """Gives a file new content, all of it or none. Only its owner can read the file."""
+    """Replaces the content of a file atomically. Only its owner can read the file."""
     new = path.with_name(f"{path.name}.new")
     try:
         with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:

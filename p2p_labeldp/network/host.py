@@ -121,10 +121,10 @@ class Host:
             raise self._broken
 
     async def released(self, needed_until: Callable[[], float]) -> None:
-        """Returns when no other party needs the machine any more.
+        """Returns when other parties no longer need replies from this host's state machine.
 
         Args:
-            needed_until: Seconds since the opening; a message can change it.
+            needed_until: Returns that time, in seconds since the round opened. Called again after each message.
         """
         while (left := needed_until() - self.now) > 0:
             self._received.clear()
@@ -152,7 +152,7 @@ class Host:
 
     @property
     def sent(self) -> TrafficCount:
-        """Requests of the whole process, and their responses."""
+        """Counts of messages and bytes for the requests that this whole process has sent, and for their responses."""
         return self._client.traffic
 
     def hasten(self, alarm: str) -> None:

@@ -235,7 +235,8 @@ def check_proposal(proposal: Proposal, *, terms: RoundParameters, keys: Keys) ->
     differing = [name for name in compared if getattr(manifest, name) != getattr(terms, name)]
     if differing:
         raise ConfigurationError(
-            f"other values than in the configuration: {', '.join(differing)}; use the one that it was created from",
+            f"differs from the configuration in {', '.join(differing)};"
+            " use the configuration that the manifest was created from",
             field="--manifest",
         )
     if manifest.round_key != Keys(proposal.secret()).sealing_public:
@@ -243,7 +244,7 @@ def check_proposal(proposal: Proposal, *, terms: RoundParameters, keys: Keys) ->
     elapsed = time.time() - manifest.opened
     last = manifest.newcomers_until
     if not -ALLOWED_SKEW_SECONDS <= elapsed < last:
-        useless = "" if elapsed < last else "; delete the round key next to the old one"
+        useless = "" if elapsed < last else "; delete the round key next to the old manifest"
         raise ConfigurationError(
             f"created {elapsed:.0f} s ago, but peers must join within {last:.0f} s; create a new manifest{useless}",
             field="--manifest",

@@ -96,8 +96,8 @@ class PeerSetup:
         return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
 
     def patience(self, now: float, *, usual: float) -> float:
-        """Returns how many seconds to wait for the learner. This is not longer than the round in which the peer
-        crashed.
+        """Returns how many seconds to wait for the learner. After a crash, the peer waits at most until the interrupted
+        round is over, plus a margin for clock skew.
 
         Args:
             now: Unix seconds.

@@ -1,4 +1,4 @@
-"""Addresses of peers and learners: the record, and its text ``id@host:port``."""
+"""Addresses of peers and learners: the class ``Address``, and its text form ``id@host:port``."""
 
 from __future__ import annotations
 

@@ -62,8 +62,8 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     ``clustering`` has the public scaling of features, the centroids and their clusters. ``opened`` (Unix seconds) and
     ``nonce`` distinguish rounds with the same settings. With an allowlist, ``enrolment_key`` is the id of the key with
-    which the operator enrols peers. With ``quorum`` peers, over all clusters, the phases can end before their
-    deadlines; with 0 they never do. With ``masking``, peers add up masked counts instead of exchanging labels.
+    which the operator enrols peers. Once ``quorum`` peers in total have joined, the phases can end before their
+    deadlines; a quorum of 0 disables this. With ``masking``, peers add up masked counts instead of exchanging labels.
     """
 
     classes: Annotated[tuple[str, ...], Meta(min_length=2, max_length=MAX_CLASSES)]
@@ -112,9 +112,10 @@ class OpenedManifest:
         round_id: SHA-256 of the signed envelope.
         learner: Id of the learner that signed it.
         manifest: The content.
-        clustering: The clusters that get a roster each.
-        label_space: Its classes.
-        counted: If all peers form one group of masked counts, the clusters that it counts. ``clustering`` then has one.
+        clustering: Assigns peers to clusters. Each of these clusters gets one roster.
+        label_space: The classes of the round.
+        counted: None unless all peers add up masked counts in a single group. In that case it has the clusters whose
+            labels are counted, and ``clustering`` puts all peers into a single cluster.
     """
 
     round_id: bytes
@@ -161,5 +162,5 @@ def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedMa
 
 
 def is_of_first_release(envelope: bytes, *, keys: KeyRing) -> bool:
-    """Whether version 0.1.0 signed this manifest. Its peers send no probes, and can read no later manifest."""
+    """Whether version 0.1.0 signed this manifest. Peers of 0.1.0 send no probes and cannot read newer manifests."""
     return "quorum" not in msgspec.msgpack.decode(keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES).payload)

@@ -197,7 +197,7 @@ class Answer(Message, frozen=True, tag="answer"):
 
 
 class Probe(Message, frozen=True, tag="probe"):
-    """Asks a member whether it would answer a label request now. It has the fields that the member checks in one."""
+    """Asks a member whether it would now answer a label request for this round and roster."""
 
     round_id: Hash
     roster: Hash
@@ -224,7 +224,8 @@ class GetDeal(Message, frozen=True, tag="deal?"):
 
 
 class Deal(Message, frozen=True, tag="deal"):
-    """A member's public mask key, a box of shares for each member, and the SHA-256 of its seed and of each share."""
+    """A member's first reply in a masked sum: its public mask key, encrypted secret shares for each member, and the
+    SHA-256 of its mask seed and of each share."""
 
     mask_key: Hash
     seed_digest: Hash
@@ -233,7 +234,7 @@ class Deal(Message, frozen=True, tag="deal"):
 
 
 class Dealers(Message, frozen=True, tag="dealers"):
-    """The signed list of members that have dealt, and their boxes for the recipient."""
+    """The signed list of members that have sent secret shares, and their encrypted shares for the recipient."""
 
     listed: GroupBytes
     boxes: GroupBytes
@@ -246,19 +247,20 @@ class Summands(Message, frozen=True, tag="summands"):
 
 
 class Confirmations(Message, frozen=True, tag="confirmations"):
-    """Tags that confirm the list of summed members: from one member to each of them, or from each to one."""
+    """Authentication tags that confirm the list of summed members. A member sends the learner one tag for each summed
+    member; the learner sends a member all tags addressed to it."""
 
     tags: GroupBytes
 
 
 class Shares(Message, frozen=True, tag="shares"):
-    """One share of each dealer, sealed for the learner."""
+    """The secret shares that a member reveals to unmask the sum: one per dealer, sealed for the learner."""
 
     sealed: GroupBytes
 
 
 class NoSum(Message, frozen=True, tag="no sum"):
-    """Tells a member why it is in no sum."""
+    """Tells a member why the round ends without a masked sum that contains its vector."""
 
     reason: Reason
 
@@ -270,8 +272,8 @@ class GetRound(Message, frozen=True, tag="round?"):
 
 
 class RoundReply(Message, frozen=True, tag="round"):
-    """The signed opening of a round with its model. Empty with ``answered`` if the learner has this peer's
-    contribution."""
+    """The signed opening of a round of private updates, with the model. If the learner already has this peer's
+    contribution, ``answered`` is True and ``opening`` is empty."""
 
     opening: Envelope
     answered: bool

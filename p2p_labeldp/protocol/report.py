@@ -106,7 +106,8 @@ def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: in
 
 
 def check_features(features: tuple[float, ...], dimension: int) -> None:
-    """Raises ``MalformedMessage`` unless a report has this number of features, and a model can be trained on them."""
+    """Raises ``MalformedMessage`` unless there are ``dimension`` finite features, each below ``LARGEST_FEATURE`` in
+    absolute value. Larger values could break the training."""
     if len(features) != dimension or not all(math.isfinite(one) and abs(one) < LARGEST_FEATURE for one in features):
         raise MalformedMessage(f"{dimension} finite features below {LARGEST_FEATURE} are needed")
 
@@ -147,5 +148,5 @@ def open_receipt(receipt: bytes, *, keys: KeyRing) -> tuple[bytes, ReceiptConten
 
 
 def receipted(receipt: bytes, *, keys: KeyRing) -> bytes:
-    """Returns the digest of a receipt's report, for any signer. Raises the same errors as ``open_receipt``."""
+    """Returns the digest of the report that a receipt confirms. Accepts any signer, and raises as ``open_receipt``."""
     return open_receipt(receipt, keys=keys)[1].report

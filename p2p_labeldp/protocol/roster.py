@@ -101,7 +101,7 @@ def make(
 
 
 class RosterParameters(Protocol):
-    """Parameters of a round on which a plan depends, besides the size. A manifest has them."""
+    """The fields of a manifest that, with a cluster's size, determine the privacy parameters of its roster."""
 
     @property
     def classes(self) -> tuple[str, ...]: ...
@@ -114,7 +114,8 @@ class RosterParameters(Protocol):
 
 
 def plan_for(size: int, terms: RosterParameters) -> planning.RosterPlan:
-    """Returns the plan of a cluster: with the smallest flip probability for the target, or with the manifest's own."""
+    """Returns the privacy parameters of a cluster. The flip probability is the smallest that meets the target epsilon,
+    or the value that ``terms`` fixes. For masked counts with K classes it is (K - 1)/K."""
     if getattr(terms, "masking", None) is not None:  # terms that programs of version 0.1 define have no such field
         planning.roster_delta(size)  # refuses a cluster of one
         return planning.RosterPlan(
@@ -128,7 +129,7 @@ def plan_for(size: int, terms: RosterParameters) -> planning.RosterPlan:
 
 
 def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
-    """Computes the plans of many clusters at once, which is much faster. ``plan_for`` then returns them at once."""
+    """Computes the privacy parameters for many cluster sizes in one much faster batch. ``plan_for`` reuses them."""
     if terms.target_epsilon is not None:
         distinct = sorted(set(sizes))
         planning.plan_rosters(distinct, terms.target_epsilon, terms.tolerated_loss, num_classes=len(terms.classes))
@@ -252,6 +253,6 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
 
 @lru_cache(maxsize=4096)
 def fits(size: int, holding_minimum: int, flip_probability: float, epsilon: float, num_classes: int) -> bool:
-    """Whether a roster guarantees (epsilon, 1/s^2). Computed once per process."""
+    """Whether a roster guarantees ``epsilon`` at delta = 1/size^2. The result is cached in each process."""
     delta = planning.roster_delta(size)
     return planning.roster_fits(size, holding_minimum, flip_probability, epsilon, delta, num_classes=num_classes)

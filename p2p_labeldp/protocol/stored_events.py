@@ -140,7 +140,7 @@ class SignedRoster(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Rostered(Event, frozen=True, kw_only=True, tag=True):
-    """All rosters of a round. They are stored together, so that a restarted learner never signs a second one."""
+    """All rosters of a round, stored together so that a restarted learner never signs a second roster for a cluster."""
 
     rosters: tuple[SignedRoster, ...]
 
@@ -173,7 +173,8 @@ class Summed(Event, frozen=True, kw_only=True, tag=True):
 
 
 class TookList(Event, frozen=True, kw_only=True, tag=True):
-    """The learner's request with a list of a masked sum, which the peer has accepted. It accepts no other."""
+    """A request of the learner whose member list the peer has accepted in a masked sum. The peer stores one list of
+    dealers and one list of summed members, and accepts no second list of either kind."""
 
     request: bytes
 
@@ -214,10 +215,10 @@ class RunOpened(Event, frozen=True, kw_only=True, tag=True):
 
 
 class Checkpoint(Event, frozen=True, kw_only=True, tag=True):
-    """The signed opening of a round of private updates. It contains the current model, so earlier rounds need no
-    repeat.
+    """The signed opening of a round of private updates. It contains the current model, so a restarted learner does not
+    repeat earlier rounds.
 
-    ``cohorts`` has the number of updates in each round so far, ``participations`` that of each peer by name.
+    ``cohorts`` has the number of updates in each round so far, ``participations`` the number of updates per peer name.
     """
 
     opening: bytes

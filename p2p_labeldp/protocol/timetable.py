@@ -1,9 +1,9 @@
 """The timetable: when the later phases of a round end, if all peers were early. The learner signs it once.
 
-The manifest has the latest moments. In a round with a ``quorum``, the learner can sign its rosters as soon as all peers
-are there. When their members have accepted them, it signs a timetable. At that time no peer has selected a member, so
-the timetable cannot depend on a selection. A peer without a timetable follows the manifest. A ready record names the
-timetable that its signer follows, and only ready records with the same one count.
+The manifest's deadlines are the latest possible ends. In a round with a ``quorum``, the learner can sign its rosters as
+soon as all peers are there. When their members have accepted them, it signs a timetable. At that time no peer has
+selected a member, so the timetable cannot depend on a selection. A peer without a timetable follows the manifest. A
+ready record names the timetable that its signer follows, and only ready records with the same timetable count.
 """
 
 from __future__ import annotations

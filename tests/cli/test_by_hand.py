@@ -144,9 +144,9 @@ def signed(tmp_path, capsys):
         ({"--manifest": "nothing"}, "can't be read"),
         (
             {"--set": "mechanism.target_epsilon=0.5"},
-            "--manifest: other values than in the configuration: target_epsilon;",
+            "--manifest: differs from the configuration in target_epsilon;",
         ),
-        ({"later": 58.0}, "within 58 s; create a new manifest; delete the round key next to the old one\n"),
+        ({"later": 58.0}, "within 58 s; create a new manifest; delete the round key next to the old manifest\n"),
         ({"later": -90.0}, "s ago, but peers must join within 58 s; create a new manifest\n"),
         ({"round-key": "00" * 32}, "--manifest: the round key next to the manifest belongs to another round"),
         ({"round-key": "none"}, "is not a round key"),

@@ -265,7 +265,8 @@ class ScenarioRun:
     # -- after the round -------------------------------------------------------------------------------------------
 
     def _judged(self) -> tuple[int, list[str], list[tuple[int, int]]]:
-        """Returns the number of reports, the violated invariants, and the distances to selected members."""
+        """Returns the number of reports, the violated invariants, and a pair for each honest peer's selection: the
+        roster's size, and the selected member's index minus the peer's, modulo that size."""
         seen = self._witnessed()
         return len(seen.reports), invariants.broken(seen), list(invariants.mate_shifts(seen))
 

@@ -146,7 +146,7 @@ def search(
 
 
 def failure(drawn: Scenario, verdict: ScenarioResult) -> Failure:
-    """Reduces a failing scenario to the faults that it needs."""
+    """Reduces a failing scenario to the faults that are needed to make it fail."""
     kept = shrink(drawn)
     return Failure(
         seed=drawn.seed,

@@ -31,7 +31,7 @@ CRASHES_AT = {
 
 
 def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
-    """Returns the peers and faults that this seed has for resampling, in a round of masked counts."""
+    """Draws a scenario of masked counts, with the same peers and faults as this seed's resampling scenario."""
     drawn = scenario.draw(seed, preset, early_endings=early_endings)
     parameters = msgspec.structs.replace(
         drawn.study.terms,

@@ -61,10 +61,11 @@ def play(study: LocalRound, *, on_fact: OnFact = lambda _event: None) -> EngineR
 
 
 def _order(study: LocalRound, waited: float) -> tuple[bytes, float]:
-    """Returns the learner's data and the time to wait for silent peers. After a slow start, the phases are longer.
+    """Returns the encoded round parameters and roster plans for the learner, and the seconds to wait for silent peers.
 
-    A start can be fast and the joining slow, for example on a cold disk. Peers that miss its end refuse the round, so
-    the join phase gets more time if it can end early.
+    With ``study.slow_down``, a slow start lengthens the phases. Joining can be slow even after a fast start, for
+    example on a cold disk. Peers that miss the join deadline refuse the round, so the join phase gets more time if it
+    can end early.
     """
     terms = study.terms
     if study.slow_down:

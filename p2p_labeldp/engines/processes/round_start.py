@@ -23,7 +23,7 @@ class Opening:
     Args:
         peers: Number of peers.
         learner: Pipe to the learner.
-        order: Computes what the learner gets.
+        order: Gets the seconds waited so far. Returns the learner's input and the seconds until ``give_up``.
         give_up: Called if peers are still silent long after the round's end.
         opened: Pipe that is closed when the round is open.
     """
@@ -56,7 +56,7 @@ class Opening:
                 self.open()
 
     def open(self) -> None:
-        """Sends the learner its order, once."""
+        """Opens the round by sending the learner its parameters. Later calls do nothing."""
         with self._lock:
             if self._open:
                 return

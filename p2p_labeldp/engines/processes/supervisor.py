@@ -204,7 +204,7 @@ def _feed(
     learner: Address,
     packed: int,
 ) -> None:
-    """Sends the zygote each peer's part. Runs in its own thread, because the zygote takes only what it can fork."""
+    """Sends the peers' settings to the zygote. Runs in its own thread: the zygote reads only as fast as it forks."""
     peers, preparation = specs(learner), prepare()
     with batches, suppress(OSError):  # if the zygote is gone, the listener notices
         if preparation is not None:

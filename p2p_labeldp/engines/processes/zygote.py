@@ -1,6 +1,6 @@
 """The zygote imports everything that a peer needs, and then forks a process for each batch of peers.
 
-Forked processes share the memory of the imported code, so a thousand peers need as much as thirty would otherwise.
+Forked processes share the memory of the imported code, so 1,000 peers need the memory of 30 separate interpreters.
 
 The launcher does not fork itself, because it has threads and the examples of all peers, which every child would
 inherit. The zygote never reads a batch. It gets each one as an open file, and only the child that is forked for the
@@ -61,10 +61,11 @@ def main() -> int:
 
 
 def fork_batches(warm: Callable[[], None], run_batch: RunBatch) -> int:
-    """Forks a child for each batch until the socket is closed, then waits for all children.
+    """Forks a child for each batch of peers that the launcher sends. When the launcher closes its socket, waits for all
+    children to exit.
 
     Args:
-        warm: Called before the first fork. It does once what every child will do.
+        warm: Called once before the first fork, to load the code that the children need into memory that they share.
         run_batch: Called in each child.
     """
     parent, facts_fd, batches_fd = map(int, sys.argv[1:4])
@@ -112,10 +113,10 @@ def _next_message(batches: socket.socket) -> tuple[bytes, int] | None:
 
 
 def warm_up() -> None:
-    """Does everything that a peer will do a few times before the first fork.
+    """Runs a peer's typical operations a few times before the first fork.
 
     Libraries load some modules at their first use, and the interpreter optimises bytecode while it runs. After this
-    warm-up, all children share the memory for both.
+    warm-up, all children share the loaded modules and the optimised bytecode.
     """
     row = np.zeros((1, 2))
     clustering = Clustering(mean=row[0], scale=row[0] + 1, centroids=row, cluster_of_centroid=np.zeros(1, np.int64))
@@ -142,7 +143,7 @@ def warm_up() -> None:
 
 
 async def talk_to_oneself(keys: Keys) -> None:
-    """Sends a few requests to an own server."""
+    """Warms up the HTTP code: starts a temporary server on 127.0.0.1 and sends it a few requests."""
     server = HttpServer(keys.signing_key, lambda _sender, body: body)
     try:
         port = await server.start("127.0.0.1", 0)

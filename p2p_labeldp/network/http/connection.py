@@ -127,7 +127,7 @@ class Connection(web.RequestHandler):
 
 
 def _network_of(peername: tuple[Any, ...] | None) -> bytes:
-    """Returns the IPv4 address, or the first half of the IPv6 address: one client can have all of its second half."""
+    """Returns a client's IPv4 address, or the /64 prefix of its IPv6 address: one client can own a whole /64."""
     if not peername:  # the client has gone already
         return b""
     host = str(peername[0]).partition("%")[0]

@@ -45,7 +45,7 @@ class Unfit(Exception):
 
 
 def repeated_field(fields: CIMultiDictProxy[str]) -> str | None:
-    """Returns the name of a field that we read and that is repeated, or None."""
+    """Returns the name of a header field that occurs more than once, or None. Checks only fields that we use."""
     return next((name for name in _READ if len(fields.getall(name, ())) > 1), None)
 
 
@@ -58,5 +58,5 @@ def is_of_first_release(fields: Sequence[tuple[bytes, bytes]]) -> bool:
 
 
 def is_encoded(fields: CIMultiDictProxy[str]) -> bool:
-    """Whether the body is compressed or otherwise encoded. A short one could become a very long one."""
+    """Whether the body is compressed or otherwise encoded. Decoding could expand a short body to a huge size."""
     return "content-encoding" in fields

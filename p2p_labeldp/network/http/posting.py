@@ -37,7 +37,7 @@ class Answer:
 def open_session(*, local_host: str | None = None, keep_alive: bool = False) -> aiohttp.ClientSession:
     """Creates a session that adds nothing of its own: no cookies, redirects, proxies or compression.
 
-    The session has no timeout and no limit on connections: its user has both.
+    The session has no timeout and no limit on connections: the caller enforces both.
 
     Args:
         local_host: Address to connect from. By default the system chooses it.
@@ -113,7 +113,7 @@ async def post(
 
 
 async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
-    """Reads the body if the header allows it."""
+    """Reads a response. Raises ``Unreadable`` for a repeated header field, or an encoded or too long body."""
     fields, length = response.headers, response.content_length
     if (name := repeated_field(fields)) is not None:
         raise Unreadable(f"the field {name} is repeated")

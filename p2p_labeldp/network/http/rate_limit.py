@@ -73,7 +73,7 @@ class Limiter:
         return 0.0
 
     def _forget(self, now: float) -> None:
-        """Drops the least recently used buckets that are full again, or one that is not."""
+        """Drops the least recently used buckets as long as they are full. If still above capacity, drops one more."""
         while (oldest := next(iter(self._full_at.items())))[1] <= now:
             del self._full_at[oldest[0]]
         if len(self._full_at) > self._capacity:

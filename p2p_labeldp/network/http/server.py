@@ -99,8 +99,9 @@ class HttpServer:
         wall_clock: Returns Unix seconds.
         allowed_skew_seconds: Largest accepted difference between a sender's clock and ours.
         max_body_bytes: Longest accepted body.
-        max_connections: Maximum number of connections, TLS handshakes included. A new connection above it replaces one
-            without a whole request, of the address with most of these. A learner needs more connections than a peer.
+        max_connections: Maximum number of connections, TLS handshakes included. A new connection above it replaces a
+            connection with an incomplete request, from the address that has the most such connections. A learner needs
+            more connections than a peer.
         read_timeout_seconds: Time for a request's header, with the TLS handshake; again for its body; and again for the
             client to read the response. An idle connection is closed after this time.
         nonce_capacity: Maximum number of remembered nonces (``NonceCache``).
@@ -202,7 +203,7 @@ class HttpServer:
         return True
 
     def _make_room(self) -> bool:
-        """Closes a connection without a whole request: the oldest of the address that has most of them.
+        """Finds the client address with the most incomplete requests, and closes the connection of the oldest.
 
         Honest clients finish quickly, so neither slow clients nor an address with many connections can keep others out.
         If all connections have a whole request, the oldest one is closed.
@@ -221,7 +222,7 @@ class HttpServer:
             self._empty.set()
 
     def _arrived(self, connection: Connection) -> None:
-        """The connection has a whole request, or has ended."""
+        """Stops counting a connection as waiting for a request: the request is complete or the connection ended."""
         waiting = self._arriving.get(connection.address, {})
         waiting.pop(connection, None)
         if not waiting:
@@ -314,7 +315,7 @@ class HttpServer:
             self._buffered -= length
 
     def _verify(self, request: web.BaseRequest, body: bytes) -> VerifiedRequest:
-        """Returns the sender of a whole request. Its signature is valid and new, and the sender is within its rate."""
+        """Checks a complete request's signature, time and nonce, and its sender's rate limit. Returns the sender."""
         now = self._clock()
         authority, path = _target(request)
         sender = verify_request(

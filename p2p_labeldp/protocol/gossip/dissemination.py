@@ -178,11 +178,11 @@ class Dissemination:
         self._machine.set_alarm(ALARM, now + self._jitter(periods * self._period))
 
     def _hub(self, topic: Topic, members: Collection[bytes]) -> bytes | None:
-        """Returns a hub for the first exchanges, later None: then the partner is a random member. Hubs visit other
-        hubs.
+        """Returns a random hub other than this peer as gossip partner; None if there is none or the visits are used up.
 
-        With hubs, all members have all records after two visits, which is about half of the exchanges needed without. A
-        crashed or silent hub costs one or two exchanges, and a malicious one all visits, but never the whole phase.
+        After None, the partner is a random member. With hubs, all members have all records after two visits, about half
+        of the exchanges needed otherwise. A crashed or silent hub costs one or two exchanges, and a malicious hub can
+        waste all hub visits, but never the whole phase.
         """
         if self._hub_visits[topic] >= self._max_hub_visits[topic]:
             return None
@@ -191,8 +191,7 @@ class Dissemination:
         return self._rng.choice(others) if others else None
 
     def _done_with_hubs(self, topic: Topic, now: float) -> None:
-        """Stops visiting hubs. In the closing phase, the next exchange follows without the pause after a first
-        visit."""
+        """Stops visiting hubs. In the closing phase, also cancels the longer pause that follows the first hub visit."""
         self._hub_visits[topic] = self._max_hub_visits[topic]
         if topic is Topic.CLOSING:
             self._machine.hasten_alarm(ALARM, now + self._jitter(self._period))
@@ -273,7 +272,8 @@ class Dissemination:
         return [] if stranger is None else [stranger]
 
     def _open(self, to: Address, topic: Topic, now: float, *, in_full: bool = False) -> None:
-        """Starts an exchange. ``in_full``: lists the records, for a peer that is a new member or has another set."""
+        """Starts a gossip exchange by sending a digest. With ``in_full``, the digest always lists the ids of all
+        records: for a newly found member, or a member whose set of records has another hash."""
         salt = draw_salt(self._rng)
         mate = to.peer_id in self._directory.mates
         known = self._known(topic)
@@ -331,7 +331,8 @@ class Dissemination:
         return max(MIN_PATIENCE_SECONDS, PATIENCE_PERIODS * self._period)
 
     def _heard(self, to: Address, reply: Offer, now: float) -> None:
-        """Asks a named member of the own cluster at once. A peer without any known member asks another cluster."""
+        """Notes the peers that a reply names, and at once starts an exchange with a named member of this cluster. If
+        there is none and this peer knows no other member, it asks a peer of another cluster."""
         self._strangers.heard(to, reply)
         if self._pending[Topic.DIRECTORY] >= MAX_PENDING[Topic.DIRECTORY]:
             return
@@ -350,7 +351,7 @@ class Dissemination:
         return None if self.closing is None else self.closing.records
 
     def _expected(self, topic: Topic) -> int:
-        """Returns the expected minimum number of records at the end."""
+        """Returns how many records of this topic the peer expects to have, at least, when gossip ends."""
         return self._enough if topic is Topic.DIRECTORY or self.closing is None else self.closing.size
 
     def _select(self, topic: Topic, wanted: bytes, salt: int) -> tuple[bytes, ...]:
@@ -380,7 +381,7 @@ class Dissemination:
         return news
 
     def ask_members(self, number: int, records: tuple[bytes, ...], now: float) -> None:
-        """Asks a number of random members at once whom they know, also members that only ``records`` name."""
+        """Adds ``records``, then asks up to ``number`` random members that have not replied yet for their records."""
         self.take_records(records, now)
         others = [entry for entry in self._directory.mates if entry.signer not in self.told_by | {self._me}]
         free = MAX_PENDING[Topic.DIRECTORY] - self._pending[Topic.DIRECTORY]

@@ -76,7 +76,8 @@ class OtherClusters:
         return None if lead is None else address_at(lead)
 
     def _lead(self, *, of_ours: bool = False) -> Contact | None:
-        """Removes and returns the best named peer that is not a known member yet. ``of_ours``: only of this cluster."""
+        """Removes and returns the next contact that other peers named, skipping known members; None if there is none.
+        With ``of_ours``, only contacts said to be in this peer's cluster count."""
         self._leads = [one for one in self._leads if one.peer_id not in self._directory.mates]
         if not self._leads or (of_ours and self._leads[0].cluster != self._directory.cluster):
             return None

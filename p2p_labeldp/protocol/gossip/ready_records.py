@@ -7,7 +7,8 @@ answers all or none.
 
 A peer reports only if it is ready, its selected member is ready, and at least h ready members hold an answer. The last
 condition is needed because a member cannot notice requests that never arrived. If only p of s members answer, at least
-h members hold an answer with probability P(Bin(s, p/s) >= h). The roster's guarantee includes this probability.
+h members hold an answer with probability P(Bin(s, p/s) >= h). The roster's delta weights the delta of each number of
+answers r >= h by the probability of r answers.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ class ReadyRecords:
 
     @property
     def timed(self) -> bool:
-        """Whether the peer follows a timetable, so that its closing phase ends as soon as it has all records."""
+        """Whether the peer follows a timetable. If so, its closing phase ends as soon as it has all ready records."""
         return self._named != self._roster.digest
 
     def declare(self, *, holding: bool) -> None:

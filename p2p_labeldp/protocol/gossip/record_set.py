@@ -80,7 +80,7 @@ class Entry(Generic[Content]):
 
 
 def short_id(envelope: bytes) -> bytes:
-    """Returns the name of a record in a set."""
+    """Returns the first bytes of a record's SHA-256, which are its name in a set."""
     return hashlib.sha256(envelope).digest()[:NAME_BYTES]
 
 
@@ -110,21 +110,21 @@ def draw_salt(rng: random.Random) -> int:
 
 
 def word_of(name: bytes) -> int:
-    """Returns the number from which the salted ids of a name derive."""
+    """Returns the first 8 bytes of a record's name (its hash) as an integer, from which its salted ids derive."""
     return int.from_bytes(name[:WORD_BYTES], "big")
 
 
 def salted_id(name: bytes, salt: int) -> bytes:
-    """Returns a record's id in the exchange with this salt: the highest bits of (word * odd salt) mod 2^64."""
+    """Returns a record's id in one exchange: the highest bits of ``word_of(name) * (2 * salt + 1)`` mod 2^64."""
     word = word_of(name) * (2 * salt + 1) & 0xFFFFFFFFFFFFFFFF
     return word.to_bytes(WORD_BYTES, "big")[:SALTED_ID_BYTES]
 
 
 def salted_ids(words: bytes | memoryview, salt: int) -> tuple[bytes, ...]:
-    """Returns the ``salted_id`` of each name. For a hundred names this takes a tenth of the time of single calls.
+    """Returns the ``salted_id`` of many records at once. For 100 records this is ten times as fast as single calls.
 
     Args:
-        words: ``word_of`` each name, as 64-bit integers in native byte order.
+        words: One 64-bit integer per record, the start of its hash (``word_of``), in native byte order.
         salt: Salt of the exchange.
     """
     salted = np.frombuffer(words, dtype=np.uint64) * np.uint64(2 * salt + 1)  # modulo 2^64, as the type is
@@ -143,7 +143,7 @@ def split_ids(ids: bytes) -> tuple[bytes, ...]:
 
 
 def _cut(data: bytes, width: int) -> tuple[bytes, ...]:
-    """Returns the first bytes of each ``width`` bytes, which are a salted id."""
+    """Splits ``data`` into pieces of ``width`` bytes, and returns the salted id at the start of each piece."""
     count = len(data) // width
     if count > MANY_IDS:
         return tuple(data[i : i + SALTED_ID_BYTES] for i in range(0, len(data), width))
@@ -246,7 +246,7 @@ class GossipSet(Generic[Content]):
         self._drop(known)
 
     def _check_history(self, entry: Entry[Content], known: Entry[Content]) -> None:
-        """Excludes the signer if ``entry`` contradicts an earlier record, or if there are too many records."""
+        """Excludes the signer if ``entry`` contradicts its earlier records, or if it has replaced too many records."""
         names = {**self._older.get(entry.signer, {}), known.content.sequence: known.name}
         equivocates = names.get(entry.content.sequence, entry.name) != entry.name
         if not equivocates and (entry.content.sequence in names or len(names) <= MAX_OLDER):
@@ -314,10 +314,10 @@ class GossipSet(Generic[Content]):
         return Offer(*self.missing_from(digest.have, digest.salt))
 
     def missing_from(self, have: bytes, salt: int) -> tuple[tuple[bytes, ...], bytes]:
-        """Returns the records that another set lacks, as many as fit into a message, and the salted ids that this one
+        """Returns the records that another set lacks, as many as fit into a message, and the salted ids that this set
         lacks.
 
-        If the other set has one of two contradictory records, it gets the other one, and so also excludes the signer.
+        If the other set has one of two contradictory records, it gets the second too, and so also excludes the signer.
         """
         theirs, ours = set(split_ids(have)), salted_ids(memoryview(self._words), salt)
         lacking = [other for name, other in self._contradicted.items() if salted_id(name, salt) in theirs]

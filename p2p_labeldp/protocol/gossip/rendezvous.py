@@ -34,5 +34,5 @@ def nearest_first(ids: Iterable[bytes], point: bytes) -> list[bytes]:
 
 
 def hubs(members: Collection[bytes], point: bytes) -> list[bytes]:
-    """Returns the ids nearest to a point, one for every ``MEMBERS_A_HUB`` members or part of them."""
+    """Returns the hubs of a cluster: the ``ceil(len(members) / MEMBERS_A_HUB)`` ids nearest to ``point``."""
     return nearest_first(members, point)[: math.ceil(len(members) / MEMBERS_A_HUB)]

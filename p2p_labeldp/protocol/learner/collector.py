@@ -139,7 +139,7 @@ class Collector(StateMachine):
         return cls(log=facts, **brought)
 
     def _go(self, event: str) -> None:
-        """Changes the state as the table says.
+        """Moves to the state that the table ``TRANSITIONS`` gives for ``event``.
 
         Raises:
             LocalProtocolError: The table does not allow the event in this state, which stays unchanged.
@@ -278,7 +278,8 @@ class Collector(StateMachine):
             self.hasten_alarm("join", now)
 
     def _on_timetable(self, envelope: bytes, ends: Deadlines, now: float) -> None:
-        """No peer reports before the exchange phase ends. Peers without the timetable report by the manifest."""
+        """Stores the timetable, and accepts reports from the end of its exchange phase on: no peer reports earlier.
+        Peers without the timetable follow the manifest's deadlines."""
         self.persist(TimedBy(peer=self.name, at=now, timetable=envelope))
         self.accepts_from = ends.exchange
         self.set_alarm("closing", ends.exchange)
@@ -293,8 +294,8 @@ class Collector(StateMachine):
         return roster.facts(by=self.name, at=at, name_of=self.name_of)
 
     def retell(self, log: Iterable[Event]) -> Iterator[Event]:
-        """Returns the public events before the last restart, as far as the log has them. A program that saves the round
-        needs these, because it only gets later ones. Call it after ``start``."""
+        """Yields the public events from before the last restart, as far as ``log`` has them. A program that saves the
+        round needs them, because it is only sent later events. Call this method after ``start``."""
         known = list(log)
         if known:
             yield self._opening(0.0)

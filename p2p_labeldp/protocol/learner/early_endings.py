@@ -64,9 +64,9 @@ class EarlyEndings:
         self._until = 0.0
 
     def begin(self, rosters: Iterable[tuple[ClusterRoster | None, list[PeerEntry]]], now: float) -> None:
-        """Sends the rosters, signed ``now``, with the members' records; None stands for a cluster of one.
+        """Sends each member its roster, signed at ``now``, and the peer records of its cluster.
 
-        The learner can know members whose records have not reached the others yet.
+        Some records may not have reached all members yet. The roster is None for a cluster with a single peer.
         """
         latest, least = self._opened.manifest.deadlines, self._opened.manifest.minimum_size
         self._began = now
@@ -85,7 +85,7 @@ class EarlyEndings:
         self._deliver(self._to_deliver, now)
 
     def _deliver(self, members: Iterable[Address], now: float) -> None:
-        """Sends these members their next message, after the members that already wait for theirs."""
+        """Queues these members for their next message, and sends from the queue up to ``MAX_PENDING`` open requests."""
         self._waiting.extend(members)
         while self._waiting and self._pending < MAX_PENDING:
             if (member := self._waiting.popleft()) in self._to_deliver:
@@ -167,7 +167,7 @@ class EarlyEndings:
             self._machine.clear_alarm(alarm)
 
     def release(self, now: float) -> None:
-        """Tells all members that they can exit, because all reports are here. In a local run the launcher ends them."""
+        """Tells members to exit, as all reports have arrived. Skipped in a local run, whose launcher ends the peers."""
         if not self._opened.manifest.study:
             for member in self._accepted:
                 self._machine.send(member, Done(), lambda *_: None, now, now + SEND_SECONDS)

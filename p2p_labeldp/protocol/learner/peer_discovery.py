@@ -142,7 +142,7 @@ class PeerDiscovery:
         """Returns the records that a member gets with its roster.
 
         A peer with a wrong first contact is known only to the learner. Without its record, all members would refuse the
-        roster. In a local run all contacts are right.
+        roster. A local run sends no records, because all its contacts are right.
         """
         known = self._census.of(cluster)
         if self._terms.study or known is None or member not in known or len(known) > MAX_EARLY_MEMBERS:
@@ -150,8 +150,9 @@ class PeerDiscovery:
         return tuple(entry.envelope for entry in known)
 
     def _pull(self, to: Address, cluster: int | None, now: float) -> None:
-        """Requests the records of ``cluster`` from a peer. If its cluster is not known (None), it replies with its own
-        record. In this case a silent peer is asked again, because it can be the only known one of its cluster."""
+        """Requests the records of ``cluster`` from a peer. With None, the peer's cluster is unknown, and it sends its
+        own record. Such a peer is asked again if it is silent, because it can be the only known member of its
+        cluster."""
         known = self._census.of(cluster or 0)
         salt = draw_salt(self._rng)
         have = b"" if known is None else known.have(salt)
@@ -180,7 +181,8 @@ class PeerDiscovery:
         return Done()
 
     def _end_early(self, now: float) -> None:
-        """Ends joining when all are there, unless a cluster is too large."""
+        """Ends the join phase if the learner has the records of ``quorum`` peers, waits for no other record, and no
+        cluster is too large."""
         if not 0 < self._terms.quorum <= len(self._census) or self._expected:
             return
         if all(len(self._census.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._census):

@@ -7,7 +7,7 @@
 
 A timetable can get lost. Therefore a peer that took its roster early asks random members for it at
 growing intervals, whether or not it has been asked for its label. It never takes a timetable from a label request: the
-sender of one would otherwise learn when others were asked.
+request's sender would otherwise learn when other members were asked.
 """
 
 from __future__ import annotations
@@ -71,7 +71,8 @@ class EarlyPhases:
         self._pause = 0.0  # until the next request for the timetable
 
     def send_record(self, now: float) -> None:
-        """Sends the learner this peer's record until it replies. Joining ends early only with the records of all."""
+        """Sends this peer's record to the learner until it replies. Joining can end early only when the learner has the
+        record of every peer."""
         peer = self._peer
 
         def replied(reply: AnyMessage | None, _reason: str, now: float) -> None:

@@ -33,7 +33,7 @@ class ExchangePhase:
 
     @property
     def last_quarter(self) -> float:
-        """Time after which all requests are repeated ones."""
+        """Time by which all members have sent their first label request. Later requests are retries."""
         return self._peer.deadlines.exchange - self._peer.patience
 
     @property

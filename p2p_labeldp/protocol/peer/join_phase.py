@@ -71,7 +71,8 @@ class JoinPhase:
         self._gathered(frozenset(self._peer.directory.mates.signers), now)
 
     def end_early(self, now: float) -> None:
-        """Called when the learner sends its roster early. It must list all members known half a gossip period ago."""
+        """Ends the join phase when the roster arrives early. The roster must list all members that this peer knew half
+        a gossip period ago."""
         peer = self._peer
         known = {member for member, since in self._since.items() if since <= now - peer.period / 2}
         self._gathered(self._must_list | known | {peer.keys.peer_id}, now)
@@ -147,7 +148,7 @@ class JoinPhase:
         self._check_terms(pending, now)
 
     def _check_terms(self, pending: OpenedRoster, now: float) -> None:
-        """Computes the guarantee of a roster with the right members, and accepts or refuses it."""
+        """Recomputes the guarantee of a roster whose member list is checked, and accepts or refuses the roster."""
         peer = self._peer
         try:
             roster.check_guarantee(pending.roster, len(pending.members), peer.opened)

@@ -69,7 +69,7 @@ class Peer(Participant):
         ordinal: Index of the peer in a local run; 0 in a deployment.
         study: True if it joins only local runs, False if it joins only real rounds.
         sequence: Sequence number of its record, larger than at any earlier start with the same key in this round.
-        policy: The peer's limits. It always requires ``label_space`` and ``learner``, unless it has others.
+        policy: The peer's limits. If they name no classes or no learner, ``label_space`` or ``learner`` is required.
         ledger: Earlier releases of its labels. Default: none.
         past: Its last round from its log, if there is one.
         enrolment: Enrolment of this peer, for rounds that need one.
@@ -323,7 +323,7 @@ class Peer(Participant):
 
     @property
     def needed_until(self) -> float:
-        """Until when other members may ask who is ready, also if this peer has its outcome."""
+        """Time until which other members may ask this peer for ready records, even after it has its outcome."""
         return self.deadlines.closing if self.timetable and not self._released else 0.0
 
     def _on_news(self, now: float) -> None:
@@ -424,8 +424,7 @@ class Peer(Participant):
             self.set_alarm("join", d.join)
 
     def _announce(self, others: Iterable[Address], now: float) -> None:
-        """Sends the peer's new address to others, once each. They might not ask for it, because they know an old
-        one."""
+        """Sends the peer's new address once to each of ``others``, which may know an old address and not ask again."""
         for address in others:
             if address.peer_id not in self._told:
                 self._told.add(address.peer_id)

@@ -73,7 +73,7 @@ class Policy:
             raise ConfigurationError(f"{self.minimum_size} given; {LEAST_SIZE} or more is needed", field="minimum_size")
 
     def pinned(self, *, classes: tuple[str, ...], learner: bytes) -> Policy:
-        """Returns these limits, with this label space and learner where none are required yet."""
+        """Returns a copy of this policy, with ``classes`` and ``learner`` filled in where the policy has None."""
         return replace(
             self,
             classes=classes if self.classes is None else self.classes,

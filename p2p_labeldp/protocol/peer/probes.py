@@ -78,6 +78,6 @@ class Probing:
 
     @property
     def passed(self) -> bool:
-        """Whether enough members replied to sign a ready record."""
+        """Whether enough probed members have replied for this peer to sign its ready record."""
         roster = self._peer.my.roster
         return len(self._peer.my.silent) <= tolerated_silence(len(roster.members), roster.roster.holding_minimum)

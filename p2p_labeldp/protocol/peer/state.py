@@ -146,7 +146,7 @@ class Participant(StateMachine):
         return self.part
 
     def go(self, event: str) -> None:
-        """Changes the state as the table says.
+        """Moves to the state that the table ``TRANSITIONS`` gives for ``event``.
 
         Raises:
             LocalProtocolError: The table does not allow the event in this state, which stays unchanged.

@@ -158,7 +158,8 @@ class Adder:
             self.waiting.clear()
 
     def _unmasked(self) -> npt.NDArray[np.int64]:
-        """Subtracts the own masks of summed members, and adds the pair masks that missing dealers would have added."""
+        """Returns the sum without masks: subtracts each summed member's own mask, and cancels the pair masks shared
+        with members that dealt shares but are not in the sum."""
         total, terms = self._masked.copy(), self.terms
         summed = {place: self._deals[place].mask_key for place in self.reports}
         for index, (dealer, deal) in enumerate(self._deals.items()):

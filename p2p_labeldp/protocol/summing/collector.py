@@ -112,7 +112,7 @@ class SumCollector(Collector):
         self.set_alarm(ALARM, max(now, self._deadlines.join))
 
     def _on_rosters_delivered(self, now: float) -> None:
-        """Sums need no timetable: each step ends when its replies are there."""
+        """Starts the masked sums at once. They need no timetable: each step ends when its replies have arrived."""
         self.set_alarm(ALARM, now)
 
     def _enter(self, signed: SignedRoster) -> None:
@@ -153,7 +153,8 @@ class SumCollector(Collector):
         self.hasten_alarm(ALARM, now)
 
     def _count(self, group: int, adder: Adder, now: float) -> Reason | None:
-        """Stores counts and reports, except those that it stored before a restart. Returns why if it cannot."""
+        """Stores a group's noisy counts and reports, except those stored before a restart. Returns ``BAD_SUM`` if the
+        counts are implausible or a member's features are invalid, otherwise None."""
         assert adder.total is not None
         mechanism, clusters = counts.mechanism_of(self.opened), counts.clusters_of(self.opened, group)
         places: list[list[int]] = [[] for _ in clusters]

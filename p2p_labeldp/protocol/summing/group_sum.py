@@ -57,7 +57,7 @@ class GroupSum:
         self._asked: set[int] = set()  # members with a pending request
 
     def recall(self, fact: Replied | StepEnded) -> None:
-        """Repeats a stored event after a restart."""
+        """Applies a stored reply or end of a step to the sum, to restore its state after a restart."""
         if isinstance(fact, Replied):
             self.adder.take(fact.place, wire.decode(fact.reply))
         else:

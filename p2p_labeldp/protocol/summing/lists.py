@@ -38,7 +38,7 @@ class SumTerms:
         round_id: Id of the round.
         roster: Digest of the group's roster.
         members: Their ids, by place.
-        group: Minimum and quorum.
+        group: Size of the group, minimum number of summed members, and number of confirmations needed.
         length: Numbers in a vector.
         learner: Id of the learner.
         round_key: Public key for which vectors and opened shares are sealed, so that only the learner gets the sum.
@@ -53,15 +53,16 @@ class SumTerms:
     round_key: bytes
 
     def info(self, purpose: str, *parts: bytes) -> bytes:
-        """Returns what binds a mask, box or tag to this sum."""
+        """Returns the context bytes that bind a mask, ciphertext or authentication tag to this sum and ``purpose``."""
         return box_info(purpose, self.round_id, self.roster, *parts)
 
     def own_mask(self, seed: bytes) -> Vector:
-        """Returns the mask that only a member's seed removes."""
+        """Returns the mask derived from a member's secret seed. Unlike pair masks, it does not cancel in the sum."""
         return pair_masks.mask(seed, info=self.info("own mask"), length=self.length)
 
     def pair_masks(self, place: int, key: PairKey, others: Mapping[int, bytes], *, dealers: bytes) -> Vector:
-        """Returns the sum of a member's pair masks. Of each pair, the first member adds and the second subtracts.
+        """Returns the sum of a member's pair masks. The first member of a pair adds their mask, the second subtracts
+        it.
 
         Args:
             place: The member.
@@ -79,9 +80,11 @@ class SumTerms:
 
 
 class MemberList(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Signed content of a list. Dealers are a part of the roster, and summed members a part of the dealers.
+    """Signed content of a list of members: the dealers (a subset of the roster), or the summed members (a subset of the
+    dealers).
 
-    ``part_of`` is the digest of that roster or list. Only a list of dealers has ``mask_keys``.
+    ``part_of`` is the digest of the roster or of the dealers' list, respectively. Only a list of dealers has
+    ``mask_keys``.
     """
 
     part_of: Hash

@@ -1,8 +1,9 @@
 """A member's four steps in a masked sum, and its checks of the learner. No check depends on its vector.
 
-A member has two keys. Others know its *channel key* from its signed peer record. It encrypts and authenticates what two
-members tell each other through the learner, and is never revealed. Its *mask key* makes its pair masks, and the learner
-gets it if the member is missing. A box opens only with the right mask key in the list, so no key can be replaced.
+A member has two keys. Others know its *channel key* from its signed peer record. This key encrypts and authenticates
+what two members tell each other through the learner, and is never revealed. The member's pair masks derive from its
+*mask key*, which the learner gets if the member drops out. Encrypted shares open only if the list of dealers has their
+sender's true mask key, so the learner cannot replace a key.
 """
 
 from __future__ import annotations
@@ -68,7 +69,8 @@ class Member:
 
     @cached_property
     def deal(self) -> Deal:
-        """Shares of both secrets for each member, with digests by which the learner recognises false ones."""
+        """Encrypted shares of this member's seed and mask key for each member, with digests by which the learner
+        recognises false shares."""
         terms, me, public = self.terms, self._keys.peer_id, self._mask_key.public
         seeds, keys = (
             secret_sharing.split(
@@ -106,7 +108,7 @@ class Member:
         return True
 
     def report(self, values: npt.NDArray[np.int64], features: tuple[float, ...] = ()) -> Report:
-        """Masks and seals the member's vector. Only one may be sent: two would show their difference."""
+        """Masks and seals the member's vector. Send only one vector per sum: two would reveal their difference."""
         assert self._held  # otherwise there are no pair masks
         terms, numbers = self.terms, (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
         content = msgspec.msgpack.encode(MaskedVector(features, numbers))
@@ -127,7 +129,8 @@ class Member:
         return Confirmations(b"".join(self._tags(outgoing=True)))
 
     def open(self, message: Confirmations) -> Shares:
-        """Returns one share of each dealer, never both, if a quorum has confirmed the same list."""
+        """If a quorum has confirmed the same list, returns one share per dealer: of its seed if the dealer is in the
+        sum, otherwise of its mask key."""
         lists.check_length(message.tags, size=TAG_BYTES, count=len(self._summed))
         expected = self._tags(outgoing=False)
         self._check_quorum(
@@ -162,7 +165,8 @@ class Member:
             raise RosterMismatch(f"{confirmed} members confirmed the list; {self.terms.group.quorum} are needed")
 
     def _tags(self, *, outgoing: bool) -> list[bytes]:
-        """Returns the tags to or from all summed members. They differ, so that none can be returned to its sender."""
+        """Returns the confirmation tags that this member sends to (``outgoing``) or expects from each summed member. A
+        tag depends on its direction, so the learner cannot pass a member's own tag back to it as a confirmation."""
         me, members = self._keys.peer_id, self.terms.members
         info = self.terms.info("confirmation", self._accepted.get(lists.SUMMED, b""))
         return [
@@ -175,5 +179,5 @@ class Member:
 
 
 def box_binding(info: bytes, dealer: bytes, holder: bytes, mask_key: bytes) -> bytes:
-    """Returns the ``info`` of a box. It opens only for this dealer, holder and mask key, 32 bytes each."""
+    """Returns the context bytes that bind encrypted shares to their dealer, holder and mask key, 32 bytes each."""
     return info + dealer + holder + mask_key

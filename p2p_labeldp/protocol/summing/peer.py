@@ -43,7 +43,7 @@ Request = GetDeal | Dealers | Summands | Confirmations | Receipt | NoSum
 
 
 class JoiningGroup(JoinPhase):
-    """The join phase, with the guarantee of a masked sum."""
+    """Join phase of a round of masked counts: checks the roster against the parameters of a masked sum."""
 
     def _check_terms(self, pending: OpenedRoster, now: float) -> None:
         peer = self._peer
@@ -181,7 +181,7 @@ class SummingPeer(Peer):
             self.end(Outcome.ABSTAINED, Reason.NOT_READY, now)
 
     def _begin(self, now: float) -> None:
-        """Waits for the learner."""
+        """Does nothing, because the learner starts each step of a masked sum."""
 
     def _take_part(self, accepted: OpenedRoster, since: float) -> None:
         secret, records = self.randomness.identity(), map(self.directory.find, accepted.members)
