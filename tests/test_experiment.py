@@ -295,7 +295,10 @@ def test_an_interrupt_passes_through(monkeypatch):
     ("overrides", "line"),
     [
         (["data.name=nosuch"], "data.name: 'nosuch' given"),
-        (["data.peers=5000"], "data.peers: 5000 given; breast-cancer has 2 to 455 training rows"),
+        (
+            ["data.peers=5000"],
+            "data.peers: 5000 given; 2 to 455 are possible, one for each training row of breast-cancer",
+        ),
         (["clusters.count=61"], "clusters.count: 61 given; 1 to 60"),
         (["clusters.minimum_size=61"], "clusters.minimum_size: 61 given; 1 to 60"),
         (["topology.kind=file", "topology.path=/nonexistent"], "topology.path: '/nonexistent' can't be read"),

@@ -185,11 +185,14 @@ def _check_affordable(options: dict[str, Any]) -> None:
         )
     most = MAX_REPORTS_OF_CLASSES if many else MAX_REPORTS
     if _reports(options) > most:
-        raise ConfigurationError(f"{_reports(options)} given in all rounds; up to {most} are possible", field="reports")
+        raise ConfigurationError(
+            f"{_reports(options)} given, counting all rounds that reuse the flipped labels; up to {most} are possible",
+            field="reports",
+        )
 
 
 def _default_colluders(options: dict[str, Any]) -> int:
-    """Returns 1 if an accountant covers one colluding member in a few seconds, otherwise 0."""
+    """Returns the default number of colluding members: 1 if that case can be computed in seconds, otherwise 0."""
     size, rounds = options["cluster_size"], options["rounds"]
     if options["reports"] not in (None, size) or (options["fresh"] and rounds > 1):
         return 0
@@ -198,7 +201,10 @@ def _default_colluders(options: dict[str, Any]) -> int:
 
 
 def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[int | None, str | None]:
-    """Returns the number of ones and the direction with the largest loss, or None twice if epsilon is only a bound."""
+    """Returns the worst case for privacy: how many other members have label 1, and the direction of the label change.
+
+    Returns (None, None) if epsilon is only a bound or there are more than two classes.
+    """
     from p2p_labeldp.accounting import cluster as resampling
     from p2p_labeldp.accounting import shuffle
 
@@ -239,7 +245,7 @@ def _profile(options: dict[str, Any], epsilons: list[float]) -> list[tuple[float
 
 
 def _reports(options: dict[str, Any]) -> int:
-    """Number of reports from one set of flipped labels. Rounds that reuse the flipped labels count as one."""
+    """Number of reports drawn from one set of flipped labels, summed over all rounds that reuse this set."""
     each: int = options["cluster_size"] if options["reports"] is None else options["reports"]
     return each if options["fresh"] else each * int(options["rounds"])
 

@@ -303,7 +303,7 @@ def _iterated(examples: int, batch: int, noise: float, noise_only_steps: int, de
 
 def _given(option: str, value: float | None, instead: str) -> float:
     if value is None:
-        raise ConfigurationError(f"missing; give it, or {instead}", field=option)
+        raise ConfigurationError(f"missing; give either this option or {instead}", field=option)
     return value
 
 

@@ -68,7 +68,7 @@ def command(
         epsilon_magnitude="--epsilon-magnitude",
     ):  # fmt: skip
         if epsilon is None and sigma is None:
-            raise ConfigurationError("missing; give it, or --sigma", field="epsilon")
+            raise ConfigurationError("missing; give this option or --sigma", field="epsilon")
         from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection, shrunk_share
         from p2p_labeldp.updates.mechanisms.separated import Separated
 

@@ -63,7 +63,7 @@ def _options(
 
 
 def _application(usable: Container[str]) -> typer.Typer:
-    """Returns the program. Commands outside ``usable`` are only listed, because typer needs 0.1 s to set all up."""
+    """Builds the typer application. Only the commands in ``usable`` can run, since setting up all takes 0.1 s."""
     program = typer.Typer(
         name=NAME,
         help=HELP,

@@ -83,7 +83,9 @@ def command(
     if site not in study.sites:
         raise ConfigurationError(f"{site!r} given; the invitation has {', '.join(study.sites)}", field="--site")
     if listen is None and (bind is not None or not study.relays):
-        raise ConfigurationError("missing; --bind and a study without a relay need HOST:PORT", field="--listen")
+        raise ConfigurationError(
+            "missing; HOST:PORT is needed with --bind, or if the study has no relay", field="--listen"
+        )
     if decimal not in (None, ".", ","):
         raise ConfigurationError(f"{decimal!r} given; . or , is possible", field="--decimal")
     place, bound = None if listen is None else Place(*parse_place(listen, field="--listen")), bind_of(bind)
@@ -114,7 +116,7 @@ def command(
 
 
 def _check_code(given: str | None, invited: Invitation) -> None:
-    """Stops unless the user knows the invitation's code. The right code is never shown, so that it is not copied."""
+    """Raises unless the user enters the invitation's code. Never shows the code: it must come from the office."""
     from p2p_labeldp.sites import codes
 
     if given is None:

@@ -92,7 +92,7 @@ def command(
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
     context: typer.Context = None,  # type: ignore[assignment]  # typer gives it; programs need not
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp learner``, which ``HELP`` describes."""
     if configuration.endswith(study.SUFFIX):
         from p2p_labeldp.cli import study_learner
         from p2p_labeldp.sites import invitation

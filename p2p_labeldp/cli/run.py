@@ -44,7 +44,7 @@ Examples:
 
 @contextmanager
 def _rare_collections() -> Iterator[None]:
-    """Collects garbage less often. A run imports many objects that stay, and searching them would take a second."""
+    """Runs the garbage collector less often inside the block. Scanning long-lived imports would cost a second."""
     usual = gc.get_threshold()
     gc.set_threshold(YOUNG_OBJECTS)
     try:
@@ -87,7 +87,7 @@ def command(
     read: data_source.Read = None,
     sheet: data_source.Sheet = None,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp run``, which ``HELP`` describes."""
     about = data_source.asked(
         configuration,
         csv=csv,

@@ -68,7 +68,9 @@ def command(
     if faults not in presets.NAMES:
         raise ConfigurationError(f"{faults!r} given; one of {', '.join(presets.NAMES)} is possible", field="--faults")
     if scenarios > 1 and only is not None:
-        raise ConfigurationError("given with --scenarios; it chooses faults of a single scenario", field="--only")
+        raise ConfigurationError(
+            "given with --scenarios, but faults can be chosen only for a single scenario", field="--only"
+        )
     kind = Kind(mechanism=mechanism, early_endings=early_endings)
     if scenarios == 1:
         return _one(seed, faults, kind, only, as_json)

@@ -15,7 +15,10 @@ from p2p_labeldp.sites.site_list import SiteList
 
 
 async def checks(invited: Invitation) -> list[tuple[str, bool, str]]:
-    """Calls learner and relays with a new key. Returns for each check its name, whether it passed, and a text."""
+    """Tests the clock and the connections to the learner and the relays, using a temporary key.
+
+    Returns (name, passed, explanation) for each check.
+    """
     study, keys, found = invited.study, Keys(os.urandom(32)), []
     for service, peer_id in zip((study.learner, *study.relays), (invited.learner, *invited.relays), strict=True):
         role, began = "learner" if peer_id == invited.learner else "relay", time.monotonic()

@@ -77,7 +77,10 @@ class Clustering:
             or self.centroids.shape[1:] != self.mean.shape
             or self.cluster_of_centroid.shape != self.centroids.shape[:1]
         ):
-            raise ConfigurationError("shapes (d,), (d,), (k, d), (k,) with d, k >= 1 are needed", field="clustering")
+            raise ConfigurationError(
+                "mean and scale need shape (d,), centroids (k, d) and cluster_of_centroid (k,), with d, k >= 1",
+                field="clustering",
+            )
         if not (np.isfinite(self.mean).all() and np.isfinite(self.centroids).all()):
             raise ConfigurationError("finite means and centroids are needed", field="clustering")
         if not (np.isfinite(self.scale).all() and (self.scale > 0).all()):
@@ -207,10 +210,11 @@ def _standard(rows: Floats) -> tuple[Floats, Floats]:
 
 
 def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_]:
-    """Returns which features keep their scale: features of 0 and 1, which mark categories and gaps.
+    """Returns a mask of the features that are not rescaled: 0/1 indicators of categories and missing values.
 
-    Divided by its standard deviation, a category of 1 % is ten units away from all other rows. K-means then spends its
-    centroids on rare categories and ignores the measurements.
+    Rescaling would put a category with 1 % of the rows ten units away from all other rows. K-means would then spend its
+    centroids on rare categories and ignore the measurements. The mask is all False if the share of rows with a 1 in any
+    indicator is below ``_MARKED``.
     """
     found: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
     marked = np.zeros(len(rows), dtype=np.bool_)
@@ -222,7 +226,7 @@ def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_
 
 
 def _centroids(rows: Floats, count: int, seed: int) -> Floats:
-    """Returns k-means centroids of standardised rows. The time does not grow with the square of the rows."""
+    """Returns k-means centroids of standardised rows. Large inputs are sampled and split to avoid quadratic time."""
     from threadpoolctl import threadpool_limits  # scikit-learn's own dependency
 
     # One thread: with several, scikit-learn adds the threads' sums in the order they finish, and a seed would not
@@ -254,11 +258,11 @@ def _kmeans(rows: Floats, count: int, seed: int, *, starts: int, steps: int = 30
 
 
 def _nearest(rows: Floats, centroids: Floats) -> Ids:
-    """Number of the nearest centroid, the lowest of equally near ones, by the distances of ``_exact_distances``.
+    """Returns the index of each row's nearest centroid according to ``_exact_distances``. The lowest index wins a tie.
 
-    For many rows, matrix products estimate the distances first: in float32, then in float64 for the rows that
-    are left. A row is left if several centroids can be the nearest within the rounding errors of the estimates. Exact
-    distances decide about the last ones. So the result is the same for one row and for many.
+    For many rows, matrix products estimate the distances first: in float32, then in float64 for the rows that are
+    undecided. A row is undecided if several centroids can be the nearest within the rounding errors of the estimates.
+    Exact distances decide the remaining rows. So the result is the same for one row and for many.
     """
     nearest = np.zeros(len(rows), dtype=np.int64)
     left = np.arange(len(rows))
@@ -277,7 +281,7 @@ def _nearest(rows: Floats, centroids: Floats) -> Ids:
 def _estimated(
     rows: Floats, centroids: Floats, kind: type[np.float32] | type[np.float64]
 ) -> tuple[Ids, npt.NDArray[np.bool_]]:
-    """The nearest centroid by estimated distances, and whether the estimate is good enough to be sure."""
+    """Returns each row's nearest centroid by estimated distances, and whether it is certain despite rounding errors."""
     found = np.empty(len(rows), dtype=np.int64)
     sure = np.empty(len(rows), dtype=np.bool_)
     size = max(1, _BLOCK // len(centroids))
@@ -305,7 +309,10 @@ def _estimated(
 
 
 def _exact_distances(rows: Floats, centroids: Floats) -> Floats:
-    """Squared distances, feature after feature: IEEE 754 makes these the same for one row and for many."""
+    """Returns the squared distance from each row to each centroid.
+
+    The features are summed one at a time, so under IEEE 754 a row gets the same result alone and in a batch.
+    """
     distances = np.zeros((len(rows), len(centroids)))
     for feature, centres in enumerate(np.ascontiguousarray(centroids.T)):
         difference = rows[:, feature, None] - centres

@@ -146,7 +146,7 @@ def _read(path: str | None, size: int) -> networkx.Graph:
         ends = [int(word) for word in words if word.isascii() and word.isdigit() and len(word) < 19]
         if not len(ends) == len(words) == 2 or max(ends) >= size or ends[0] == ends[1]:
             raise ConfigurationError(
-                f"line {number} of {path!r} is {line[:40]!r}; two different ordinals 0 to {size - 1} are needed",
+                f"line {number} of {path!r} is {line[:40]!r}; two different peer numbers 0 to {size - 1} are needed",
                 field="topology.path",
             )
         graph.add_edge(*ends)

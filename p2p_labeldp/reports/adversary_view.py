@@ -174,7 +174,7 @@ class _Run:
                 self.peers.add(fact.peer)
 
     def name_of(self, short_id: str) -> Name:
-        """Returns the name of a peer that joined, or the id of another one."""
+        """Returns the name that the events use for this peer, or ``short_id`` itself if the peer did not join."""
         return self.names.get(short_id, short_id)
 
 
@@ -224,7 +224,7 @@ def _exchanges(run: _Run, party: Adversary) -> Iterator[Line]:
 
 
 def _rosters(events: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
-    """Yields rosters. A member has seen the roster that it accepted."""
+    """Yields the rosters that the adversary saw: all if it includes the learner, otherwise those of its members."""
     seen = {run.cluster[member] for member in party.mates if member in run.cluster}
     for event in {event.cluster: event for event in events if isinstance(event, Signed)}.values():
         if party.learner or event.cluster in seen:

@@ -78,7 +78,7 @@ def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:
 
 
 def promise(view: ViewResult) -> str:
-    """Returns what a guarantee means for the test in ``TEST``."""
+    """Explains a guarantee in a sentence: how often, at most, an adversary's test can detect a person's label."""
     if math.isinf(view.epsilon):
         return "No protection: this party can learn the labels."
     if view.epsilon == 0 and view.delta == 0:
@@ -122,5 +122,5 @@ def who(view: str, mechanism: str) -> tuple[str, str]:
 
 
 def one_in(delta: float) -> str:
-    """Returns a probability as ``1 in N``, rounded up."""
+    """Formats a probability as ``1 in N``. N is rounded down, so the probability is never understated."""
     return "0" if delta == 0 else f"1\N{NO-BREAK SPACE}in\N{NO-BREAK SPACE}{math.floor(1 / delta + 1e-9):,}"

@@ -50,7 +50,7 @@ def configured(chosen: Mechanism, *, num_classes: int, peers: int) -> MaskedFeat
 
 
 def local_epsilon(mechanism: MaskedFeatureSums) -> float:
-    """Returns the epsilon of a member's own share of the noise, at the mechanism's delta."""
+    """Returns the epsilon, at the mechanism's delta, if only a member's own share of the noise protects its label."""
     return gaussian_shares.epsilon(
         mechanism.delta,
         squared_norm=squared_sensitivity(mechanism.num_classes),
@@ -61,7 +61,7 @@ def local_epsilon(mechanism: MaskedFeatureSums) -> float:
 
 
 def guarantees(mechanism: MaskedFeatureSums, sizes: Sequence[int]) -> tuple[list[ClusterResult], list[ViewResult]]:
-    """Returns the guarantee of each cluster, which is the same for all, and that against each adversary."""
+    """Returns two lists: the guarantee of each cluster (all are equal), and the guarantee against each adversary."""
     epsilon, delta, local = mechanism.epsilon, mechanism.delta, local_epsilon(mechanism)
     views = {"learner": (epsilon, "bound: noisy sums of features; nobody sees a label")}
     if colluders := mechanism.group.colluders:

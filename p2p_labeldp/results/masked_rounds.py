@@ -15,7 +15,7 @@ from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 
 def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult]:
-    """Returns the worst group's guarantees against the learner: alone, with the tolerated colluders, and with all."""
+    """Returns the weakest guarantees against the learner: alone, with tolerated colluders, with all other members."""
     if not groups:
         return []
     found = {"learner": (mechanism.epsilon, "exact: noisy counts; nobody sees a label")}
@@ -27,7 +27,7 @@ def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult
 
 
 def of_rosters(mechanism: MaskedCounts, sizes: Mapping[int, int]) -> tuple[list[ClusterResult], list[ViewResult]]:
-    """Returns the guarantee of each roster, from its size, and the weakest one against each adversary."""
+    """Returns two lists: each roster's guarantee, given its size, and the weakest guarantee against each adversary."""
     groups = {}
     for number, size in sizes.items():
         with suppress(ConfigurationError):  # the members of such a roster refuse it, and release nothing
@@ -52,7 +52,7 @@ def group_of(cluster: int, groups: Collection[int]) -> int:
 
 
 def of_clusters(groups: Sequence[ClusterResult], counted: Iterable[Counted]) -> list[ClusterResult]:
-    """Returns each counted cluster with its summed members and the guarantee of its group."""
+    """Returns for each cluster in ``counted`` its number of members in the sum, and its masking group's guarantee."""
     by_id = {group.id: group for group in groups}
     return [
         msgspec.structs.replace(by_id[group_of(one.cluster, by_id)], id=one.cluster, size=one.members)

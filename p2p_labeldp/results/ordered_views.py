@@ -19,7 +19,8 @@ def ordered(views: Iterable[ViewResult]) -> list[ViewResult]:
     every larger epsilon and delta, so each adversary gets at least the numbers of the weaker one before it.
 
     Args:
-        views: Guarantees against the learner alone, then with more and more members; others stay unchanged.
+        views: Guarantees against the learner alone, then with more and more members. Guarantees against other
+            adversaries stay unchanged.
     """
     stated: list[ViewResult] = []
     epsilon = delta = 0.0

@@ -119,7 +119,7 @@ def _epsilon_without_losses(run: SavedRun, s: int, f: float, num_classes: int) -
 
 
 def _among_sites(run: SavedRun) -> bool:
-    """Returns whether the run is a study among sites. The curves of one round would leave out its other attempts."""
+    """Returns whether the run is a study among sites. It can attempt several rounds, but the curves cover only one."""
     return any(view.view == SITE for view in run.result.views)
 
 

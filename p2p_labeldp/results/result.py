@@ -128,7 +128,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def study(self) -> bool:
-        """Whether the run had a seed. Then it has no privacy, and its epsilons describe a run without one."""
+        """Whether the run was seeded. A seeded run has no privacy; its epsilons hold only for an unseeded run."""
         return self.seed is not None
 
 
@@ -156,7 +156,7 @@ class Noisy:
     counts: npt.NDArray[np.int64] | None = None
 
     def reports(self) -> list[ReportedLabel]:
-        """Returns the reports as a result lists them."""
+        """Returns the sender, cluster and label of each report."""
         columns = zip(self.peers, self.clusters.tolist(), self.labels.tolist(), strict=True)
         return [ReportedLabel(peer=peer, cluster=cluster, label=label) for peer, cluster, label in columns]
 

@@ -116,7 +116,7 @@ def plan_permutation(size: int, target_epsilon: float, num_classes: int = 2) -> 
 def plan_for_permutation(
     size: int, target_epsilon: float | None, flip_probability: float | None, num_classes: int = 2
 ) -> RosterPlan:
-    """Returns the plan for the given flip probability, or for the target."""
+    """Returns the roster plan for a trusted shuffler. A missing flip probability is derived from ``target_epsilon``."""
     if flip_probability is None:
         assert target_epsilon is not None  # a configuration has one of the two
         return plan_permutation(size, target_epsilon, num_classes)
@@ -142,11 +142,11 @@ def _plan(roster: CollectedRoster, num_classes: int) -> RosterPlan:
 def _with_one_member(epsilons: dict[RosterPlan, float]) -> dict[RosterPlan, Guarantee]:
     """Returns guarantees against the learner with one member, for the rosters of a table with many clusters.
 
-    Only the largest epsilon of all clusters is reported. So an epsilon that was searched for one roster also serves the
-    others for which it holds. The largest one is exact.
+    Only the largest epsilon of all clusters is reported. So the epsilon computed for one roster is reused for every
+    roster for which it is a valid bound. The largest epsilon is exact.
 
     Args:
-        epsilons: The epsilon of each roster against the learner alone. Few rosters give an empty result.
+        epsilons: The epsilon of each roster against the learner alone. With fewer than ``MANY``, the result is empty.
     """
     found: dict[RosterPlan, Guarantee] = {}
     left = [plan for plan in epsilons if plan.size <= SEARCHED_SIZE and plan.flip_probability > 0]
@@ -218,8 +218,10 @@ def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_class
 def _resampled(
     size: int, holding_minimum: int, flip_probability: float, delta: float, target: float | None, num_classes: int
 ) -> float:
-    """Returns the epsilon of a roster: the target, if it holds. The exact value is only slightly smaller, and searching
-    for it takes twenty times as long."""
+    """Returns ``target`` if the roster meets this epsilon, otherwise the roster's computed epsilon.
+
+    If the target is met, the exact epsilon is only slightly smaller and takes twenty times as long to find.
+    """
     roster = (size, holding_minimum, flip_probability)
     if target is not None and planning.roster_fits(*roster, target, delta, num_classes=num_classes):
         return target
@@ -265,7 +267,10 @@ def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Gu
 
 
 def _tried_with_one_member(plan: RosterPlan, alone: float, local: float) -> Guarantee:
-    """Bounds epsilon against the learner with one member: the first of ``TRIED`` that holds, or the local epsilon."""
+    """Returns a quick bound on epsilon against the learner with one colluding member.
+
+    Tries ``alone`` times each factor in ``TRIED`` and takes the first valid bound, or otherwise the local epsilon.
+    """
     if plan.size <= TRIED_SIZE and math.isfinite(local):
         delta = (1 - plan.flip_probability) / plan.size + plan.delta
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)

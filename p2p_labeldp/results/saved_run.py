@@ -116,8 +116,8 @@ def read(directory: str | Path) -> SavedRun:
 def add_up(facts: Iterable[Event]) -> Happened:
     """Returns the totals of the events.
 
-    Phases are derived from what all peers do at their ends, never from label requests. A deployed learner only has its
-    own events, so the time between rosters and first report is one phase.
+    Phase times come from the events that every peer emits at the end of a phase, never from label requests. A deployed
+    learner only has its own events, so the time between rosters and first report is one phase.
     """
     times: dict[type[Event], tuple[float, float]] = {}
     reasons: Counter[str] = Counter()

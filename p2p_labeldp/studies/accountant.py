@@ -42,7 +42,7 @@ class Accountant:
     Neighbouring data sets differ in one label. Each adversary has an account of its own, chosen by ``view``:
     ``learner`` (alone), ``learner+1`` (with one member; other numbers are possible), ``learner+all`` (with all members)
     and ``models`` (sees published models only). All releases count as releases of the same labels unless ``peers`` says
-    whose labels they are. Then a label costs only the releases that it was in.
+    whose labels they are. With ``peers``, each label is charged only for the releases that include it.
 
     An accountant is shared, never copied: ``sklearn.base.clone`` and ``copy`` return the same object. In another
     process there is only a copy. It records nothing, because its releases would be missing here.
@@ -84,7 +84,7 @@ class Accountant:
 
         Args:
             cluster_size: Members of the cluster, or of each of several disjoint clusters.
-            epsilon: Target against the learner at 1/s^2, for which the flip probability is planned.
+            epsilon: Target against the learner at delta = 1/s^2 for cluster size s. It sets the flip probability.
             flip_probability: The flip probability, in place of ``epsilon``.
             num_classes: Number of classes.
             tolerated_loss: Share of members that may fail to answer; None if all answer.
@@ -131,7 +131,7 @@ class Accountant:
         """Records a model that a trusted trainer made from the true labels by DP-SGD.
 
         Args:
-            noise_multiplier: Standard deviation of the noise over the clipping norm.
+            noise_multiplier: Standard deviation of the noise, divided by the clipping norm.
             sampling_probability: Probability with which each example is in a batch.
             steps: Number of batches.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
@@ -158,7 +158,7 @@ class Accountant:
         """Records rounds of private model updates, as ``federate`` runs them.
 
         Args:
-            noise_multiplier: Standard deviation of the noise on the sum of reports, over their largest norm.
+            noise_multiplier: Standard deviation of the noise on the sum of reports, divided by their largest norm.
             sampling_probability: Probability with which each peer takes part in a round.
             rounds: Number of rounds.
             report_epsilon: Local epsilon of one report, direction and magnitude together.
@@ -358,7 +358,7 @@ class Accountant:
         return _copied, (self.to_json(),)
 
     def _change(self, changed: Callable[[History], History], *, seeded: bool = False) -> None:
-        """Replaces the history, unless the budget forbids it."""
+        """Applies ``changed`` to the history of releases. Raises instead if the result would exceed the budget."""
         if self._process != os.getpid():
             raise PrivacyError(
                 "this accountant is a copy in another process, and the original would miss its releases; use n_jobs=1,"

@@ -97,7 +97,7 @@ def audit(
         confidence: Confidence of the lower bound.
         seed: Seed of all random choices.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
-        peers: Number of peers in each round of the last two. Default: 256.
+        peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256.
         mechanism: A mechanism of your own in place of an engine: an object with ``classes`` and
             ``sample(labels, rng)``, or ``FILE.py:NAME``. ``masked_counts`` audits the noise of that mechanism.
         on_rounds: Called with the number of further rounds that the population engine has run.
@@ -138,7 +138,7 @@ def audit(
     flip = check_flip_probability(flip_probability)
     if engine == "population":
         if peers is not None:
-            raise ConfigurationError(f"{peers} given; the population engine has no rounds of peers", field="peers")
+            raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
         source = population_source.PopulationSource(
             cluster_size=cluster_size, flip_probability=flip, seed=seed, drawn=on_rounds
         )
@@ -194,7 +194,9 @@ def _of_mechanism(
         own = own_mechanism.load(mechanism, flip_probability=flip) if isinstance(mechanism, str) else mechanism
         claimed = getattr(own, "flip_probability", None)
         if flip is not None and claimed != flip:
-            raise ConfigurationError(f"{flip} given, and {name} has {claimed}", field="flip_probability")
+            raise ConfigurationError(
+                f"{flip} given, but the flip probability of {name} is {claimed}", field="flip_probability"
+            )
         held = contract.check(
             own,
             cluster_size=cluster_size,

@@ -39,7 +39,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
-        epsilon: Target of each fit against the learner, at 1/s^2 for a cluster of s rows.
+        epsilon: Target of each fit against the learner, at delta = 1/s^2 for a cluster of s rows.
         mechanism: As in ``release_labels``.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
@@ -139,7 +139,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
 
     @available_if(_has_probabilities)  # type: ignore[untyped-decorator]  # scikit-learn has no types
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
-        """Returns the probabilities of the released labels, shape (n, K), in the order of ``classes_``."""
+        """Returns class probabilities of the noisy label, not the true label: shape (n, K), ordered as ``classes_``."""
         check_is_fitted(self)
         known = self.estimator_.predict_proba(validate_data(self, X, reset=False))
         found = np.zeros((len(known), len(self.classes_)))

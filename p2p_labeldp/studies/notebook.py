@@ -42,7 +42,7 @@ class Accounted(Tabular):
 
     Args:
         guarantees: One for each adversary, the learner alone first.
-        accountant: The same releases in an account, to add others.
+        accountant: An accountant that holds these releases, to which further releases can be added.
     """
 
     guarantees: tuple[Guarantee, ...]

@@ -68,7 +68,7 @@ class ReleasedLabels:
 
     @property
     def delta(self) -> float:
-        """1/s^2 of the smallest cluster; 0 for mechanisms other than resampling."""
+        """Delta of the release: 1/s^2, where s is the smallest cluster size; 0 for mechanisms other than resampling."""
         return 1 / self.release.smallest**2 if isinstance(self.release, LabelRounds) else 0.0
 
     def scorer(self, metric: str = "accuracy") -> Callable[[Any, Any, Any], float]:
@@ -127,7 +127,7 @@ def release_labels(
     Args:
         X: Public features, shape (n, d), an array or a frame.
         y: Private labels, shape (n,).
-        epsilon: Target against the learner, at 1/s^2 for a cluster of s rows.
+        epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows.
         mechanism: ``resampling`` (peers exchange flipped labels), ``uniform_rr``, ``cluster_rr``, ``one_stage_rr`` or
             ``two_stage_rr``; ``compare`` explains them.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.

@@ -64,7 +64,7 @@ class Simulated(Tabular):
 
     @property
     def delta(self) -> float:
-        """Delta of ``epsilon``: 1/s^2 of the smallest cluster."""
+        """Delta of ``epsilon``: 1/s^2, where s is the smallest cluster size."""
         return self._view("learner").delta
 
     @property
@@ -97,7 +97,7 @@ class Simulated(Tabular):
         return found
 
     def score(self, X: Any, y: npt.ArrayLike) -> float:
-        """Share of rows whose class is predicted. Numbers are compared as numbers: 1, 1.0 and "1" are one class."""
+        """Share of rows that are predicted correctly. Numbers are compared by value: 1, 1.0 and "1" are one class."""
         classes = [_spelling(value) for value in self.label_space.classes]
         index = {spelling: place for place, spelling in enumerate(classes)}
         true = [index.get(_spelling(value), -1) for value in np.asarray(y, dtype=object).ravel().tolist()]
@@ -155,7 +155,7 @@ def simulate(
         y: Private labels, shape (n,).
         data: A configuration, by its name or path. Other arguments replace its values.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
-        epsilon: Target against the learner alone, at 1/s^2.
+        epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows.
         mechanism: ``resampling`` or ``masked_counts``; on the population engine also ``masked_feature_sums``,
             ``uniform_rr`` or ``cluster_rr``. Default: as ``data`` says, otherwise ``resampling``.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.

@@ -75,13 +75,16 @@ def test_tables_have_the_same_numbers(capsys):
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
-        ("uniform-rr --classes 10", "--epsilon: missing; give it, or --redraw"),
+        ("uniform-rr --classes 10", "--epsilon: missing; give either this option or --redraw"),
         ("uniform-rr --classes 10 --epsilon 1 --redraw 0.5", "--epsilon: given together with --redraw"),
         ("uniform-rr --classes 10 --epsilon 0", "--epsilon: 0.0 given; at least 1e-06 and at most 700 is possible"),
         ("uniform-rr --classes 10 --epsilon nan", "--epsilon: nan given"),
         ("uniform-rr --classes 10 --redraw 0", "--redraw: 0.0 given; above 0 and at most 1 is possible"),
         ("uniform-rr --classes 1 --epsilon 1", "--classes: 1 given; 2 to 256 are possible"),
-        ("cluster-rr --classes 10 --floor 0.01", "--epsilon: missing; give it, or --noise-scale with --redraw"),
+        (
+            "cluster-rr --classes 10 --floor 0.01",
+            "--epsilon: missing; give either this option or --noise-scale with --redraw",
+        ),
         ("cluster-rr --classes 10 --floor 0.2 --epsilon 1", "--floor: 0.2 given; 0 to 1/10 is possible"),
         ("cluster-rr --classes 10 --floor 0.01 --epsilon 1 --noise-share 1", "--noise-share: 1.0 given"),
         ("cluster-rr --classes 10 --floor 0.01 --redraw 0.5", "--noise-scale: missing"),

@@ -70,7 +70,7 @@ def nothing_starts(monkeypatch):
         (["run", "--set", "mechanism.target_epsilon=inf"], "mechanism.target_epsilon: inf given"),
         (["run", "--set", "mechanism.flip_probability=0.6"], "mechanism.flip_probability: 0.6 given"),
         (["run", "--set", "data.name=nosuch"], "data.name: 'nosuch' given"),
-        (["run", "--set", "data.peers=456"], "data.peers: 456 given; breast-cancer has 2 to 455"),
+        (["run", "--set", "data.peers=456"], "data.peers: 456 given; 2 to 455 are possible"),
         (["run", "--set", "exchange.kind=permute"], "exchange.kind: 'permute' given"),
         (["run", "--engine", "population", "--set", "policy.epsilon=0.5"], "policy.epsilon: 0.5 given"),
         (["run", "--set", "topology.kind=file", "--set", "topology.path=no/such"], "topology.path: 'no/such' can't"),

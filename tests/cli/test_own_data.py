@@ -249,7 +249,10 @@ def test_examples_of_a_table_are_the_rows_that_its_learner_clusters(capsys, tmp_
 @pytest.mark.parametrize(
     ("arguments", "complaint"),
     [
-        (["--count", "10000"], "--count: 10000 given; breast-cancer has 2 to 455 training rows"),
+        (
+            ["--count", "10000"],
+            "--count: 10000 given; 2 to 455 are possible, one for each training row of breast-cancer",
+        ),
         (["irises"], "NAME: 'irises' given"),
         (["--csv", "people.csv", "--label", "outcom"], "--label: no column 'outcom'"),
     ],

@@ -9,14 +9,14 @@ MISTAKES = [
     (NAMED[:2], "--label: missing; name the column whose values are to be protected"),
     (("iris", *NAMED), "--csv: given together with 'iris'; leave one"),
     ((*NAMED[:3], "outcom"), "--label: no column 'outcom'; did you mean 'outcome'?"),
-    ((*NAMED[:3], "bmi"), "--label: column 'bmi' has 95 different values, too many for classes; make ranges of it"),
+    ((*NAMED[:3], "bmi"), "--label: column 'bmi' has 95 different values, too many for classes; group them into"),
     (("--csv", "none.csv", "--label", "outcome"), "--csv: 'none.csv' can't be read: No such file"),
     (("--csv", "one.csv", "--label", "outcome"), "--label: column 'outcome' says 'ill' in every row; two classes or"),
     (
         ("--csv", "gaps.csv", "--label", "outcome"),
         "--csv: column 'bmi' is empty in 40% of the rows, more than 30%; fill",
     ),
-    (("--csv", "untold.csv", "--label", "outcome"), "--label: column 'outcome' is empty in 40% of the rows; take the"),
+    (("--csv", "untold.csv", "--label", "outcome"), "--label: column 'outcome' is empty in 40% of the rows; remove"),
     (
         ("--csv", "few.csv", "--label", "outcome"),
         "--csv: 16 rows are left for training, fewer than the 20 that one cluster needs; add rows, or",

@@ -117,7 +117,7 @@ def test_file_can_have_comments_blank_lines_and_repeated_edges(tmp_path):
 def test_invalid_line_is_named(tmp_path, line):
     path = tmp_path / "edges"
     path.write_text(f"0 1\n1 2\n{line}\n")
-    with pytest.raises(ConfigurationError, match=r"^topology\.path: line 3 of .*two different ordinals 0 to 2"):
+    with pytest.raises(ConfigurationError, match=r"^topology\.path: line 3 of .*two different peer numbers 0 to 2"):
         neighbours("file", 3, degree=6, seed=0, path=str(path))
 
 

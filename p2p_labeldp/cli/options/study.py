@@ -24,7 +24,7 @@ KeyFile: TypeAlias = Annotated[str, typer.Option("--key", metavar="FILE", help="
 
 
 def keys_in(file: str, *, role: str = "", ids: Collection[bytes] = ()) -> Keys:
-    """Returns the keys of a key file. With ``role``, their id must be one of ``ids``."""
+    """Reads the keys from a key file. If ``role`` is given, raises an error unless their peer id is in ``ids``."""
     from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.randomness import Secret

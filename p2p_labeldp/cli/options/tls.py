@@ -32,7 +32,7 @@ Bind: TypeAlias = Annotated[
 
 
 def tls_of(certificate: str | None, key: str | None, authority: str | None) -> Tls | None:
-    """Loads the files of the three options; returns None without the options.
+    """Loads the TLS certificate, key and authority from their files. Returns None if no file is given.
 
     Raises:
         ConfigurationError: Only some of the options are given, or a file is invalid.
@@ -41,7 +41,7 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
         return None
     if certificate is None or key is None or authority is None:
         raise ConfigurationError(
-            "needs --tls-key and --tls-authority, and they need it; give all three or none", field="--tls-certificate"
+            "works only together with --tls-key and --tls-authority; give all three or none", field="--tls-certificate"
         )
     from p2p_labeldp.network import tls
 

@@ -72,7 +72,7 @@ def delta_of(size: int, delta: float | None) -> float:
 
 
 def check_size(size: int) -> int:
-    """Returns the cluster size if accounting for it takes only seconds."""
+    """Returns ``size`` if it is 1 to ``MAX_CLUSTER_SIZE``, for which accounting takes seconds. Otherwise raises."""
     if not 1 <= size <= MAX_CLUSTER_SIZE:
         raise ConfigurationError(f"{size} given; 1 to {MAX_CLUSTER_SIZE} are possible", field="cluster_size")
     return size
@@ -86,7 +86,7 @@ def check_flip(flip: float) -> float:
 
 
 def check_colluders(colluders: int, size: int) -> int:
-    """Returns the number of colluding members if at least one member remains to be protected."""
+    """Returns ``colluders`` if it is 0 to ``size`` - 1, so that a member remains to be protected. Otherwise raises."""
     if not 0 <= colluders < size:
         raise ConfigurationError(f"{colluders} given; 0 to {size - 1} are possible", field="colluders")
     return colluders

@@ -20,7 +20,10 @@ _CAUSES: dict[Outcome | Reason, str] = {
 
 
 def of(ended: Ended | None, *, spent: bool, stopped: bool) -> tuple[Exit, str]:
-    """Returns the status and a line, given whether the ledger has the label and whether there was a signal."""
+    """Returns a peer's exit status and the last line to print.
+
+    ``spent`` says whether its label is recorded as released, and ``stopped`` whether a signal stopped the peer.
+    """
     if ended is not None and ended.outcome is Outcome.REPORTED:
         return Exit.REPORTED, "reported"
     label = "Label spent" if spent else "Label free: the same command joins the next round"

@@ -92,23 +92,23 @@ class ProgressLine:
 
 
 class Several:
-    """Passes progress on to several receivers. None is skipped."""
+    """Forwards the progress of a round to several receivers. Receivers given as ``None`` are ignored."""
 
     def __init__(self, *told: Progress | None) -> None:
         self._receivers = [one for one in told if one is not None]
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
-        """Passes on that the round begins."""
+        """Notifies every receiver that the round begins."""
         for one in self._receivers:
             one.playing(peers=peers, clusters=clusters, engine=engine, pace=pace)
 
     def happened(self, fact: Event) -> None:
-        """Passes an event on."""
+        """Forwards an event to every receiver."""
         for one in self._receivers:
             one.happened(fact)
 
     def learning(self) -> None:
-        """Passes on that the round is over."""
+        """Notifies every receiver that the round is over and training begins."""
         for one in self._receivers:
             one.learning()
 

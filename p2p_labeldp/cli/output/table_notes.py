@@ -61,7 +61,7 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
 
 
 def _say(findings: Iterable[Finding], *, local: bool) -> None:
-    """Prints notes about a table. Notes that depend on labels are marked as not private, and need ``local``."""
+    """Prints notes about a table. Notes that depend on labels appear only if ``local``, marked as not private."""
     for finding in findings:
         if not finding.reads_labels:
             typer.echo(f"note: {finding.text}", err=True)
@@ -70,7 +70,10 @@ def _say(findings: Iterable[Finding], *, local: bool) -> None:
 
 
 def _unsettled(exc: UnsettledTable) -> ConfigurationError:
-    """Returns the error for a table with open questions. Several questions are printed, and the error counts them."""
+    """Prints the notes of a table with open questions, and returns the error to raise.
+
+    A single question becomes the error's text. Several questions are printed, and the error gives their number.
+    """
     questions = exc.questions
     _say((finding for finding in exc.findings if not finding.open), local=True)
     if len(questions) == 1:
@@ -87,7 +90,7 @@ def planned(config: Config) -> bool:
 
 
 def sentence(found: Suggestion, *, noise: bool) -> str:
-    """Returns the suggestion as a sentence, with the flip probabilities if ``noise``."""
+    """Describes the suggested clusters in a sentence. Adds their flip probabilities if ``noise`` is true."""
     least, most = found.sizes[0], found.sizes[-1]
     members = f"{least}" if least == most else f"{least} to {most}"
     flips = " to ".join(f"{flip:.5g}" for flip in sorted(set(found.flips)))

@@ -54,10 +54,10 @@ def _wine(random: np.random.RandomState, wanted: int) -> Rows:
 
 
 def _synthetic(random: np.random.RandomState, wanted: int) -> Rows:
-    """Synthetic rows of any number, for benchmarks: 15 sites in 8 dimensions, each with one Gaussian blob per class.
+    """Generates ``wanted`` rows for benchmarks: 15 groups in 8 dimensions, each with one Gaussian blob per class.
 
-    The first feature of a site says which of its blobs has 95 % of its rows, as in data with well-chosen clusters. The
-    other features separate the sites. The two blobs of a site overlap.
+    In each group, 95 % of the rows have the same class, as in data with well-chosen clusters. The first feature shows
+    which class that is. The other features separate the groups. The two blobs of a group overlap.
     """
     centres = random.uniform(-20, 20, size=(_SITES, _DIMENSIONS))
     common = np.arange(_SITES) % 2

@@ -71,7 +71,7 @@ def find(name: str) -> ImageSet:
 
 
 def _idx(sums: tuple[str, str, str, str]) -> tuple[tuple[DataFile, ...], tuple[DataFile, ...]]:
-    """Describes the four files of an IDX data set: images of 28 x 28 after 16 bytes, labels after 8."""
+    """Describes the four files of an IDX data set. Image files (28 x 28) have 16 header bytes, label files 8."""
     pairs = []
     for part, rows, (images, labels) in (("train", 60_000, sums[:2]), ("t10k", 10_000, sums[2:])):
         pairs.append(

@@ -21,7 +21,7 @@ def idx(content: bytes, name: str) -> Bytes:
     bytes, most significant first.
 
     Raises:
-        ConfigurationError: The header is another one, or does not fit the length of the content.
+        ConfigurationError: The header has a different format, or does not fit the length of the content.
     """
     if len(content) < 4 or content[:3] != b"\0\0\x08" or len(content) < 4 + 4 * content[3]:
         raise _unfit(name, "not an IDX file of unsigned bytes")
@@ -37,7 +37,10 @@ def idx_pair(images: bytes, labels: bytes, names: tuple[str, str], num_classes: 
     """Returns rows of pixels, shape (n, d), and their labels, shape (n,)."""
     pixels, indices = idx(images, names[0]), idx(labels, names[1])
     if pixels.ndim != 3 or indices.ndim != 1 or len(pixels) != len(indices) or not len(indices):
-        raise _unfit(names[0], f"shape {pixels.shape} with labels of shape {indices.shape}")
+        raise _unfit(
+            names[0],
+            f"image shape {pixels.shape}, label shape {indices.shape}; (n, h, w) and (n,) with n >= 1 are needed",
+        )
     return pixels.reshape(len(pixels), -1), _checked(indices, names[1], num_classes)
 
 

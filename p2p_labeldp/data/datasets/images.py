@@ -58,7 +58,8 @@ def read_images(name: str, *, directory: str | Path | None = None, verify: bool 
     (train_pixels, train_labels), (test_pixels, test_labels) = parts
     if train_pixels.shape[1] != test_pixels.shape[1]:
         raise ConfigurationError(
-            f"{name} is altered: its images have {train_pixels.shape[1]} and {test_pixels.shape[1]} pixels",
+            f"{name} is altered: training images have {train_pixels.shape[1]} pixels, but test images"
+            f" have {test_pixels.shape[1]}",
             field="data.name",
         )
     return Images(

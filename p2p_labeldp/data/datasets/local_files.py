@@ -23,7 +23,7 @@ VARIABLE = "P2P_LABELDP_DATA"
 
 
 class FileState(Enum):
-    """State of a file."""
+    """Whether a data file is present, complete and has the published checksum."""
 
     VERIFIED = "verified"
     UNVERIFIED = "unverified"
@@ -52,7 +52,7 @@ class Found:
 
 
 def data_directory(given: str | Path | None = None) -> Path:
-    """Returns the data directory, found as the module's docstring says."""
+    """Returns the data directory: ``given``, otherwise $P2P_LABELDP_DATA, otherwise the user's cache directory."""
     if given is not None:
         return Path(given)
     if os.environ.get(VARIABLE):

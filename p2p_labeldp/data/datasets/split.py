@@ -91,7 +91,9 @@ def load(
     held_out = math.ceil(len(labels) * test_share)
     available = len(labels) - held_out
     if peers is not None and peers > available:
-        raise ConfigurationError(f"{peers} given; {name} has 2 to {available} training rows", field="data.peers")
+        raise ConfigurationError(
+            f"{peers} given; 2 to {available} are possible, one for each training row of {name}", field="data.peers"
+        )
     if available < 2:
         raise ConfigurationError(
             f"{test_share!r} leaves {available} training rows; at least 2 are needed", field="data.test_share"
@@ -113,7 +115,9 @@ def _images(
     found = read_images(name, directory=directory, verify=verify)
     available = len(found.train_labels)
     if peers is not None and peers > available:
-        raise ConfigurationError(f"{peers} given; {name} has 2 to {available} training rows", field="data.peers")
+        raise ConfigurationError(
+            f"{peers} given; 2 to {available} are possible, one for each training row of {name}", field="data.peers"
+        )
     train = random.permutation(available)[:peers]
     return Split(
         train_features=found.train_pixels[train] / 255.0,

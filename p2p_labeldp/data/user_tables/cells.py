@@ -70,7 +70,7 @@ class Cells(Sequence[str]):
 
     @property
     def plain(self) -> bool:
-        """Whether all texts consist of digits, points and minus signs. Then most are plain numbers."""
+        """Whether the column has only digits, points and minus signs: a quick hint that it holds plain numbers."""
         if self._plain is None:
             self._plain = _OTHER.search("\n".join(self.texts)) is None
         return self._plain

@@ -47,7 +47,7 @@ class ColumnChoice:
 
     Args:
         kind: ``number`` or ``category``; None if it is to be detected.
-        texts: The reading of single texts; an empty one is a missing value.
+        texts: The reading of single texts; an empty reading means a missing value.
     """
 
     kind: str | None = None
@@ -55,7 +55,7 @@ class ColumnChoice:
 
 
 def check_column(name: str, rows: Rows, key: str) -> str:
-    """Returns the table's own spelling of a column's name, or raises an error about ``key``."""
+    """Returns a column's name as the table spells it. If there is no such column, the error names setting ``key``."""
     if name in rows.names:
         return name
     folded = [" ".join(other.split()).casefold() for other in rows.names]
@@ -64,7 +64,7 @@ def check_column(name: str, rows: Rows, key: str) -> str:
         return rows.names[folded.index(same)]
     near = difflib.get_close_matches(name, rows.names, n=1, cutoff=0.0)
     listed = ", ".join(rows.names[:12]) + (", ..." if len(rows.names) > 12 else "")
-    raise ConfigurationError(f"no column {name!r}; did you mean {near[0]!r}? there are {listed}", field=key)
+    raise ConfigurationError(f"no column {name!r}; did you mean {near[0]!r}? the columns are {listed}", field=key)
 
 
 def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:

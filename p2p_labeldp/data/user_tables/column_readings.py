@@ -137,12 +137,12 @@ def _plain_values(texts: list[str], decimal: str) -> Floats | None:
 
 
 class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", tag="category"):
-    """A column of a few different texts. Each becomes a feature that is 0 or 1; two texts need one feature.
+    """A categorical column. Each category becomes a 0/1 feature; exactly two categories share a single feature.
 
     Args:
         name: Name of the column.
         categories: The texts, in the order of the features.
-        texts: The category of other spellings; an empty one is a missing value.
+        texts: Maps other spellings to their category, or to an empty string for a missing value.
         gaps: Whether missing values are a category, which is the last one.
     """
 
@@ -227,7 +227,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
 
         Args:
             rows: Another table. Its columns can have another order, and there can be more of them.
-            decimal: Its decimal sign. By default that of the training table, unless the new one proves another.
+            decimal: Decimal sign of ``rows``. Default: the sign evident from its numbers, or the training table's.
 
         Raises:
             ConfigurationError: Columns are missing; names all of them.

@@ -1,7 +1,7 @@
 """Reads a text table: encoding, separator, quotes and header.
 
-The separator is the one of , ; tab | that gives the first records the same number of fields, more than one. Of several
-such, it is the one that needs no line skipped above the header, then the one that gives the most fields.
+The separator is detected among , ; tab and |, with the space as a last resort. It should split the first records into
+equally many fields, at least two. Ties go to the fewest lines above the header, then to the most fields.
 """
 
 from __future__ import annotations
@@ -107,7 +107,7 @@ def _separator(sample: list[str], given: str | None, label: str | None) -> tuple
     if troubles:
         raise troubles[0]
     raise ConfigurationError(
-        "no comma, semicolon, tab or bar divides its lines; a header line and two columns or more are needed",
+        "no comma, semicolon, tab or bar divides the file's lines; a header line and two columns or more are needed",
         field=FIELD,
     )
 

@@ -1,7 +1,7 @@
 """Detects whether a table has decimal points (1.5) or decimal commas (1,5).
 
-A text such as 4.100 can be a fraction or a thousand. Other texts of its column settle that, then other columns, then
-the separator of the file: programs put semicolons between fields where the comma is the decimal sign.
+A text such as 4.100 can mean 4.1 or 4100. The evidence is, in this order: other texts of its column, other columns, and
+the file's field separator. Programs put semicolons between fields where the comma is the decimal sign.
 """
 
 from __future__ import annotations

@@ -75,7 +75,7 @@ class Column:
         return "--read", f"{self.name}:{what}"
 
     def say_read(self, what: str) -> str:
-        """Returns the option ``read_as`` quoted for a shell."""
+        """Returns ``--read COLUMN:what`` for this column, quoted for a shell."""
         return quoted(self.read_as(what))
 
     def left_out(self, why: str, *, hint: str = "") -> Decision:

@@ -1,9 +1,9 @@
 """Decides how each feature column of a table is read. The decisions never depend on labels.
 
-A column of numbers stays one. Its gaps are filled with its median and marked in a column of their own. A column of a
-few texts becomes a 0/1 column for each text, or one column if there are two. Three kinds of columns are left out, each
-with a note: columns that never change, identifiers, and columns of too many texts. A question is asked where only the
-owner of the table can know the answer: numbers mixed with words, and columns that are mostly empty.
+A numeric column becomes one feature. Its gaps are filled with its median and marked in a column of their own. A column
+of a few texts becomes a 0/1 column for each text, or one column if there are two. Three kinds of columns are left out,
+each with a note: columns that never change, identifiers, and columns of too many texts. A question is asked where only
+the owner of the table can know the answer: numbers mixed with words, and columns that are mostly empty.
 """
 
 from __future__ import annotations
@@ -128,7 +128,7 @@ def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
 def _check_number(found: Features, label: str) -> None:
     if not found.columns and not any(finding.open for finding in found.findings):
         raise ConfigurationError(
-            f"no column beside {label!r} can be a feature; one that changes from row to row is needed", field=FIELD
+            f"no column beside {label!r} can be a feature; add a column whose values vary", field=FIELD
         )
     if len(found.columns) > MAX_FEATURES:
         raise ConfigurationError(

@@ -83,7 +83,7 @@ def content(path: str | Path, *, member: str | None = None) -> Content:
     file = Path(path)
     try:
         if file.stat().st_size > MAX_BYTES:
-            raise _refused(path, "larger than 1 GiB; take a part of its rows, or leave columns out before")
+            raise _refused(path, "larger than 1 GiB; remove rows or columns from the file")
         data = file.read_bytes()
     except OSError as exc:
         raise ConfigurationError(f"{str(path)!r} can't be read: {exc.strerror}", field=FIELD) from exc

@@ -1,8 +1,8 @@
 """Reads classes and labels from the label column.
 
-The classes are read from the column unless the user gives them. Then it is public that they occur. Spellings that
-differ in case, spaces or a full stop are one class. A rare class that looks mistyped is a question, because every
-further class needs more noise for all labels.
+Unless the user gives the classes, they are read from the column, which makes public that they occur. Spellings that
+differ in case, spaces or a full stop are one class. The user is asked about a rare class that looks mistyped, because
+every further class needs more noise for all labels.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ def examine(
         raise ConfigurationError(f"column {name!r} is empty; choose the column that holds the label", field=FIELD)
     if missing > MAX_MISSING * len(cells):
         raise ConfigurationError(
-            f"column {name!r} is empty in {missing / len(cells):.0%} of the rows; take the rows that have a label",
+            f"column {name!r} is empty in {missing / len(cells):.0%} of the rows; remove the rows without a label",
             field=FIELD,
         )
     questions = _Questions(name, cells, meant, place, replacements)
@@ -149,7 +149,7 @@ class _Questions:
         return self._question(text, self.read(texts[0], ""), CLASSES)
 
     def one_or_two(self, text: str, other: str) -> Finding:
-        """Asks whether two classes that differ in case only are one."""
+        """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
         answer = self.read(text, other)
         found = f"column {self.name!r} has the classes {other!r} and {text!r}"
         return self._question(f"{found}; if they are one, {quoted(answer)}; if not, rename one", answer)
@@ -194,7 +194,7 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
         )
     if len(classes) > MAX_READ or (len(classes) > 2 and len(classes) > rows / 5):
         raise ConfigurationError(
-            f"column {name!r} has {len(classes)} different values, too many for classes; make ranges of it first (low,"
+            f"column {name!r} has {len(classes)} different values, too many for classes; group them into ranges (low,"
             f" high), or name up to {MAX_CLASSES} with --classes",
             field=FIELD,
         )

@@ -136,7 +136,10 @@ def _question(column: Column, words: list[int]) -> Decision:
 
 
 def _codes(column: Column) -> Decision | None:
-    """Reads a column of codes that look like numbers (1E2, 0100) as categories. Returns None for real numbers."""
+    """Reads a column of codes that look like numbers (1E2, 0100) as categories. Returns None for a numeric column.
+
+    With more than ``MAX_CODES`` distinct texts, codes like 0100 count as numeric, and codes like 1E2 are left out.
+    """
     texts = column.cells.texts
     found = _CODE.search("\n".join(texts))
     if found is None:

@@ -59,7 +59,7 @@ def number(text: str, decimal: str) -> Number | None:
 
     Args:
         text: Text of a cell.
-        decimal: ``.`` or ``,``; empty if each text shows its own.
+        decimal: ``.`` or ``,``; empty to infer the sign from ``text``.
     """
     found = _TEXT.fullmatch(text if text.isascii() else unicodedata.normalize("NFKC", text))  # wide digits
     if found is None:
@@ -100,8 +100,8 @@ class Signs:
     Args:
         comma: A number whose comma must be a decimal comma, such as 1,5.
         point: A number whose point must be a decimal point, such as 1.5.
-        either_comma: A fraction or a thousand, such as 1,005.
-        either_point: A fraction or a thousand with a point, such as 4.100.
+        either_comma: A number whose comma can mark decimals or thousands, such as 1,005.
+        either_point: A number whose point can mark decimals or thousands, such as 4.100.
         ungrouped: A number of four or more digits without a separator, such as 4100.
         small: A number below a thousand without a separator, such as 900.
     """

@@ -40,7 +40,7 @@ def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]
         look_again: Looks at the same table with other choices.
 
     Returns:
-        The last look and its choices. Questions without an answer stay open.
+        The result of the last examination, and the options used for it. Questions without an answer stay open.
     """
     found = first
     for _ in range(ROUNDS):
@@ -52,10 +52,10 @@ def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]
 
 
 def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
-    """Adds the findings that only appear once the questions are answered, so that one look shows all of them.
+    """Adds to ``first`` the notes and questions that would appear only after its questions are answered.
 
     Returns:
-        The look, and the choices that settle the table; None if a question has no suggested answer.
+        The extended result, and options that answer all questions (None if a question has no suggested answer).
     """
     findings = dict.fromkeys(first.findings)
 
@@ -74,7 +74,7 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
 
 
 def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1.0) -> str:
-    """Returns the command that runs the table, quoted for a shell."""
+    """Returns the ``run`` command for this table, quoted for a shell."""
     arguments = ["p2p-labeldp", "run", f"./{path}" if path.startswith("-") else path, "--label", label]
     if choices.classes is not None:
         arguments += ["--classes", ",".join(choices.classes)]

@@ -52,8 +52,8 @@ class Table:
 def header_of(records: Sequence[tuple[int, Record]], width: int, label: str | None = None) -> Header:
     """Finds the header among the first records.
 
-    The first record is the header if it has as many fields as most records, and texts in half of them. A later record
-    must also hold different texts only, or the label's name.
+    The header is the first record with several fields that contains ``label``. Failing that, it is the first record
+    that looks like column names (``_can_be_header``), or otherwise the very first record.
 
     Args:
         records: The first records that are not empty, with their lines.
@@ -140,7 +140,10 @@ def _below(parts: Iterable[Part], line: int) -> Iterator[Part]:
 
 
 def _footers(found: Records, width: int, separator: str) -> list[str]:
-    """Accepts single texts below the table, such as its source. Other lines of another width are an error."""
+    """Returns a note on skipped footers: lines below the table with a single text, such as its source.
+
+    Raises an error for any other line that does not have ``width`` fields.
+    """
     last = int(found.lines[-1]) if len(found.lines) else 0
     wrong = [
         (line, record)

@@ -79,7 +79,7 @@ class Kind(StrEnum):
 
 
 class Changes(msgspec.Struct, frozen=True, kw_only=True):
-    """Changes since the version of a viewer.
+    """Dashboard values (cells) that changed since the version that a viewer last received.
 
     Args:
         version: The new version.
@@ -95,7 +95,7 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Board:
-    """The cells of one round. ``now`` is always the time of one monotonic clock, in seconds.
+    """Named values (cells) that the dashboard shows for one round. Every ``now`` is seconds on one monotonic clock.
 
     Args:
         title: Title of the round.
@@ -139,7 +139,7 @@ class Board:
         self._plan(ends)
 
     def hear(self, fact: Event, now: float) -> None:
-        """Updates the board's cells with an event of the round."""
+        """Updates the displayed values with an event of the round."""
         if isinstance(fact, Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
             self._opening = now - fact.at
         self._begun = max(self._begun, _BEGINNINGS.get(type(fact), 0))
@@ -179,12 +179,12 @@ class Board:
             self._set("known", records)
 
     def take(self, usage: Mapping[str, float]) -> None:
-        """Sets the current use of resources, and keeps the maximum of memory."""
+        """Records the current CPU and memory use, and tracks the peak memory use."""
         most = max(usage.get("memory_bytes", 0.0), self._cells.get("resources", {}).get("memory_most", 0.0))
         self._set("resources", {**usage, "memory_most": most})
 
     def training(self) -> None:
-        """Sets the phase in which the model is trained."""
+        """Shows the phase "training": the model is being trained."""
         self._stay("training")
 
     def finish(self, result: Mapping[str, Any]) -> None:
@@ -201,7 +201,7 @@ class Board:
     # -- output ----------------------------------------------------------------------------------------------------
 
     def since(self, version: int, now: float) -> Changes:
-        """Returns the changes since ``version``, or all cells if it is 0. Do not change the returned cells."""
+        """Returns the displayed values that changed since ``version``, or all for version 0. Do not modify them."""
         self._follow(now)
         cells = {}
         for name in reversed(self._changed):
@@ -223,7 +223,7 @@ class Board:
         self._changed[name] = self.version
 
     def _cell(self, name: str, make: Callable[[], Any]) -> Any:
-        """Returns a cell that the caller will change, and marks it as changed."""
+        """Returns the displayed value ``name`` for the caller to modify, and marks it as changed."""
         if name not in self._cells:
             self._cells[name] = make()
         self._touch(name)
@@ -304,7 +304,7 @@ class Board:
     # -- gossip and time -------------------------------------------------------------------------------------------
 
     def _converge(self, at: float) -> None:
-        """Updates the progress of gossip: the share of their clusters' peer records that the peers have received."""
+        """Updates the progress of gossip: peer records received, as a share of those that all members need."""
         share = self._known / max(self._pairs, 1)
         self._set("convergence", share)
         if (number := self._bin(at)) is not None:
@@ -319,7 +319,7 @@ class Board:
                 row["whole"] = sum(records >= row["size"] for records in found)
 
     def _mark(self, at: float, what: str, amount: int) -> None:
-        """Adds an amount to the time axis."""
+        """Adds ``amount`` to the counter ``what`` in the timeline's interval that contains the time ``at``."""
         if (number := self._bin(at)) is not None:
             self._bump(f"time/{number}", **{what: amount})
 

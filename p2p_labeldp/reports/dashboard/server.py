@@ -129,7 +129,7 @@ class Dashboard:
         self._hosts.append(host)
 
     def learning(self) -> None:
-        """Shows that the round is over and the model is trained."""
+        """Shows that the round is over and the model is being trained."""
         with self._lock:
             self._board.training()
 
@@ -186,13 +186,13 @@ class Dashboard:
     # -- resources -------------------------------------------------------------------------------------------------
 
     async def _keep_looking(self) -> None:
-        """Reads resources while there are viewers. With more processes the pauses are longer."""
+        """Samples CPU and memory use while there are viewers. The more a sample costs, the longer the next pause."""
         while True:
             took = await asyncio.to_thread(self._look) if self._viewers else 0.0
             await asyncio.sleep(max(LOOK_SECONDS, took / LOOK_SHARE))
 
     def _look(self) -> float:
-        """Reads resources once. Returns the CPU time that this took, in seconds."""
+        """Samples CPU and memory use once. Returns the CPU time that this took, in seconds."""
         began = time.thread_time()
         usage = look(os.getpid())
         (spent, at), now = self._spent, time.monotonic()
@@ -231,7 +231,7 @@ class Dashboard:
                 return _text(404, "not found; the page is at /")
 
     async def _stream(self, request: web.BaseRequest) -> web.StreamResponse:
-        """Serves one viewer until it disconnects or the round ends. Only its version is stored."""
+        """Streams changes to one viewer until it disconnects or the server stops. Nothing is queued for the viewer."""
         response = web.StreamResponse(headers={**_HEADERS, "Content-Type": "text/event-stream; charset=utf-8"})
         response.headers["X-Accel-Buffering"] = "no"  # nginx would hold events back until its buffer is full
         seen, quiet, ended = self._version_of(request.headers.get("Last-Event-ID", "")), 0.0, False
@@ -257,7 +257,7 @@ class Dashboard:
         return response
 
     def _version_of(self, event_id: str) -> int:
-        """Returns the version of a reconnecting viewer, or 0 if it watched another round."""
+        """Returns the board version in a viewer's last event id; 0 if the id is invalid or from another round."""
         token, _, version = event_id.partition(".")
         return int(version) if token == self._token and re.fullmatch("[0-9]{1,18}", version) else 0
 

@@ -153,7 +153,7 @@ def accuracies(lines: Sequence[Row]) -> str:
 
 
 def dot(name: str, share: float, rows: int | None) -> Row:
-    """Returns a share of ``rows`` rows, with its confidence interval if their number is known."""
+    """Returns a chart entry for a proportion, with a confidence interval if the sample size ``rows`` is known."""
     if not rows:
         return Row(name=name, value=share, text=f"{share:.3f}")
     low, high = interval(share, rows)
@@ -161,7 +161,7 @@ def dot(name: str, share: float, rows: int | None) -> Row:
 
 
 def interval(share: float, rows: int) -> tuple[float, float]:
-    """Returns the exact (Clopper-Pearson) confidence interval of a share of ``rows`` independent rows."""
+    """Returns the exact (Clopper-Pearson) confidence interval of a proportion among ``rows`` independent samples."""
     right, alpha = round(share * rows), (1 - CONFIDENCE) / 2
     return float(clopper_pearson_low(right, rows, alpha)), float(clopper_pearson_high(right, rows, alpha))
 

@@ -78,7 +78,7 @@ def _summary(result: Result) -> Text:
 
 
 def _verdict(verdict: Verdict) -> Text:
-    """Returns hits for each class, beside those of always predicting the most frequent class, and the verdict."""
+    """Formats the verdict, with the correct predictions per class of the model and of the majority-class baseline."""
     always = f"always {verdict.commonest}"
     rows = [("held-out rows", "found", always)]
     for one in verdict.classes:
@@ -107,7 +107,7 @@ def _views(views: list[ViewResult]) -> Text:
 
 
 def _clusters(clusters: list[ClusterResult]) -> Table:
-    """Returns the guarantees of all clusters. Both epsilons have the same style, because both matter."""
+    """Returns a table of each cluster's guarantee. Epsilon and local epsilon get equal emphasis, since both matter."""
     table = columns("cluster", "size", "flip", "epsilon", "at delta", "local epsilon")
     for cluster in clusters:
         table.add_row(

@@ -90,7 +90,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def has_groups(self) -> bool:
-        """Whether peers added up masked counts. ``clusters`` then lists their groups, which have the rosters."""
+        """Whether peers added up masked counts. If so, ``clusters`` lists the masking groups, one per roster."""
         return self.mechanism.kind == "masked_counts" and self.engine is not Engine.POPULATION
 
     def roster_of(self, cluster: int) -> int:
@@ -199,7 +199,7 @@ def _once_each(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Rejects repeated keys, because programs differ in which of the values they use."""
     found = dict(pairs)
     if len(found) != len(pairs):
-        raise ConfigurationError("has a key twice", field=NAME)
+        raise ConfigurationError("has a key twice in one JSON object", field=NAME)
     return found
 
 

@@ -65,7 +65,7 @@ def read(directory: Path) -> Kept:
 
 
 def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
-    """Compares each file with the statement, and the events with all numbers in it."""
+    """Checks each file of a run against the statement, and the statement's numbers against the run's events."""
     yield _configuration(statement, kept.config)
     yield _result(statement, kept.result)
     if kept.facts.digest != statement.facts:

@@ -120,7 +120,9 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
         raise Refused(f"the manifest has {len(parameters.classes)} classes, not {statement.num_classes}")
     if parameters.study != (statement.engine is not Engine.DEPLOYMENT):
         raise Refused(
-            "the manifest belongs to a local run" if parameters.study else "the manifest belongs to a deployment"
+            "the manifest belongs to a local run, but the statement describes a deployment"
+            if parameters.study
+            else "the manifest belongs to a deployment, but the statement describes a local run"
         )
     return opened
 
@@ -204,7 +206,7 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     Args:
         statement: The statement.
         own: The receipt.
-        alone: Whether there are no rosters. Then the size of the peer's cluster cannot be checked.
+        alone: Whether the signed rosters are unavailable, so that the size of the peer's cluster cannot be checked.
     """
     name = "own receipt"
     try:

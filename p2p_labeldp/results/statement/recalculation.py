@@ -131,7 +131,7 @@ def _calculated(statement: Statement, config: Config) -> tuple[list[ClusterResul
 
 
 def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
-    """Returns the roster of a cluster. Delta and minimum are calculated from the size, not taken from the statement."""
+    """Rebuilds a cluster's roster. Delta and the minimum number of answers are recalculated from the cluster size."""
     permuted = config.exchange.kind == PERMUTE
     if cluster.flip_probability is None:
         raise ConfigurationError("missing; each cluster of a resampling round must state one", field="flip_probability")

@@ -1,4 +1,4 @@
-"""The compared mechanisms, with their trust and their adversaries.
+"""The compared mechanisms, each with the party that it trusts and the adversary that it protects against.
 
 All have the same epsilon, but it holds against different adversaries. No setting depends on the user's labels: those of
 DP-SGD were chosen on the bundled data sets.
@@ -110,9 +110,9 @@ STAGED: dict[str, Callable[[int, float], LabelMechanism]] = {
 
 
 def central_delta(roster_delta: float, trained_on: int) -> float:
-    """Returns the delta of DP-SGD: that of resampling in the smallest cluster, or 1/n if this is smaller.
+    """Returns the delta of DP-SGD: the smaller of 1/``trained_on`` and resampling's delta in the smallest cluster.
 
-    A larger delta would allow the trainer, which sees all rows, to publish a random one.
+    A larger delta would allow the trainer, which sees all rows, to publish a random row.
     """
     return min(roster_delta, 1 / trained_on)
 

@@ -126,7 +126,8 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
         raise ConfigurationError("given, but a comparison runs all mechanisms; leave it out", field=given)
     if config.mechanism.target_epsilon is None:
         raise ConfigurationError(
-            "given; mechanisms are compared at one mechanism.target_epsilon", field="mechanism.flip_probability"
+            "given; mechanisms are compared at the same epsilon, so set mechanism.target_epsilon instead",
+            field="mechanism.flip_probability",
         )
     return config.mechanism.target_epsilon
 

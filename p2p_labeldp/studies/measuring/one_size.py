@@ -121,7 +121,7 @@ class Question:
         )
 
     def trials_at(self, size: int) -> int:
-        """Returns the number of audited clusters of this size. With real peers, they fill whole rounds."""
+        """Returns how many clusters of this size are audited. With real peers, it is rounded up to whole rounds."""
         if self.engine == POPULATION:
             return TRIALS if self.trials is None else self.trials
         return self.network(size, 0.25).whole_rounds(max(self.trials or 0, LEAST_TRIALS_OF_PEERS))
@@ -133,7 +133,7 @@ class Question:
         return self.engine, (None if self.engine == POPULATION else self.peers), named
 
     def check_size(self, size: int) -> int:
-        """Returns a cluster size that can be measured: 2 to 10^6, among real peers to 10^4.
+        """Checks and returns a cluster size: 2 to 10^6 on the population engine, 2 to 10^4 with real peers.
 
         Raises:
             ConfigurationError: The size is out of range.
@@ -141,7 +141,8 @@ class Question:
         most = 10**6 if self.engine == POPULATION else MAX_PEERS
         if not 2 <= check_count(size, "sizes") <= most:
             raise ConfigurationError(
-                f"{size} given; 2 to {most} members are possible (1/s^2 is 1 for 1)", field="sizes"
+                f"{size} given; 2 to {most} members are possible (with one member, delta = 1/s^2 would be 1)",
+                field="sizes",
             )
         return size
 
@@ -149,8 +150,8 @@ class Question:
 def planned_flip(config: Config, size: int) -> float:
     """Returns the given flip probability, or the smallest that meets the target at delta = 1/s^2 if all members answer.
 
-    ``tolerated_loss`` is ignored, because all peers of the population engine answer. A run plans for it and flips a
-    little more.
+    ``tolerated_loss`` is ignored, because all peers of the population engine answer. A run allows for lost answers, so
+    its flip probability is slightly higher.
     """
     given = config.mechanism.flip_probability
     if given is not None:

@@ -1,7 +1,7 @@
 """Loads a user's mechanism, named as ``module:object`` or ``path/to/file.py:object``.
 
-The object is a ``Mechanism`` (``auditing.mechanism``), or a class or function that creates one. That gets
-``flip_probability`` if it has a parameter of this name. Loading runs the user's code.
+The object is a ``Mechanism`` (``auditing.mechanism``), or a class or function that creates one. The class or function
+gets ``flip_probability`` if it has a parameter of this name. Loading runs the user's code.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ def load(reference: str, *, flip_probability: float | None = None) -> Mechanism:
 
 
 def load_flipping(reference: str, *, flip_probability: float | None = None) -> Mechanism:
-    """Loads a mechanism that claims to be resampling of two classes, by having a ``flip_probability``.
+    """Loads a user's mechanism to measure as resampling. It must have two classes and a ``flip_probability``.
 
     Raises:
         ConfigurationError: It cannot be loaded, or is another kind of mechanism.
@@ -57,7 +57,7 @@ def load_flipping(reference: str, *, flip_probability: float | None = None) -> M
     found = load(reference, flip_probability=flip_probability)
     if not flips(found):
         raise ConfigurationError(
-            f"{reference} has no flip_probability, or not {CLASSES} classes, so it cannot be measured as resampling;"
+            f"{reference} cannot be measured as resampling, which needs a flip_probability and {CLASSES} classes;"
             " use the audit command",
             field=FIELD,
         )
@@ -119,7 +119,7 @@ def _made(maker: Callable[..., Any], name: str, flip_probability: float | None) 
             return maker(flip_probability=flip_probability)
         return maker()
     except Exception as exc:
-        raise ConfigurationError(f"{name} can't be made: {_line(exc)}", field=FIELD) from exc
+        raise ConfigurationError(f"calling {name} to create the mechanism failed: {_line(exc)}", field=FIELD) from exc
 
 
 def _line(exc: Exception) -> str:

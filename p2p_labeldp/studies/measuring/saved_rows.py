@@ -23,7 +23,7 @@ NAME = "measure.jsonl"
 
 
 class Kept:
-    """An open file of rows. Made by ``opened``."""
+    """The open file of saved measurements, with one row per cluster size and settings. ``opened`` creates it."""
 
     def __init__(self, descriptor: int, rows: list[Row]) -> None:
         self._descriptor = descriptor
@@ -57,7 +57,7 @@ class Kept:
 
 @contextmanager
 def opened(directory: Path) -> Iterator[Kept]:
-    """Opens the rows of a directory, which is made if there is none.
+    """Opens the file of saved measurements in ``directory``. Creates the directory if it is missing.
 
     Raises:
         ConfigurationError: The directory cannot be written, another process uses it, or a saved line is invalid.

@@ -26,7 +26,7 @@ def check(question: Question, *, sizes: Sequence[int], jobs: int = 1, dask: str 
     check_count(jobs, "jobs")
     if question.engine == "processes" and (jobs > 1 or dask is not None):
         raise ConfigurationError(
-            "one round at a time is possible with --engine processes, whose peers share this machine",
+            "--engine processes runs one round at a time, because its peers share this machine; leave this option out",
             field="jobs" if dask is None else "dask",
         )
     if dask is not None:

@@ -46,7 +46,7 @@ def test_images_and_labels_must_have_the_same_number():
     assert rows.shape == (3, 4)
     assert told.tolist() == [0, 1, 2]
     for wrong in ((images[:2], labels), (images[0], labels), (images, labels[:, None]), (images[:0], labels[:0])):
-        with pytest.raises(ConfigurationError, match="a is altered: shape"):
+        with pytest.raises(ConfigurationError, match="a is altered: image shape"):
             formats.idx_pair(*map(idx_bytes, wrong), ("a", "b"), 3)
     with pytest.raises(ConfigurationError, match="b is altered: label 2 found; 0 to 1 are possible"):
         formats.idx_pair(idx_bytes(images), idx_bytes(labels), ("a", "b"), 2)

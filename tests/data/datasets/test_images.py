@@ -124,7 +124,7 @@ def test_published_split_is_kept_and_training_rows_are_shuffled(tiny):
     few = datasets.load("mnist", seed=1, test_share=0.5, directory=tiny, peers=20)
     assert (few.train_features == one.train_features[:20]).all()
     assert few.verified
-    with pytest.raises(ConfigurationError, match=r"data\.peers: 121 given; mnist has 2 to 120 training rows"):
+    with pytest.raises(ConfigurationError, match=r"data\.peers: 121 given; 2 to 120 are possible"):
         datasets.load("mnist", seed=1, test_share=0.5, directory=tiny, peers=121)
 
 

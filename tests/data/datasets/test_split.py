@@ -85,7 +85,7 @@ def test_synthetic_rows_have_the_requested_number(peers, share):
             "data.name: 'irises' given; the known names are breast-cancer, cifar-10, digits, digits-10, fashion-mnist,"
             " iris, mnist, synthetic, wine",
         ),
-        ({"peers": 456}, "data.peers: 456 given; breast-cancer has 2 to 455 training rows"),
+        ({"peers": 456}, "data.peers: 456 given; 2 to 455 are possible, one for each training row of breast-cancer"),
         ({"peers": 1}, "data.peers: 1 given; at least 2 are needed"),
         ({"test_share": 1.0}, "data.test_share: 1.0 given; a number above 0 and below 1 is allowed"),
         ({"test_share": float("nan")}, "data.test_share: nan given; a number above 0 and below 1 is allowed"),

@@ -85,7 +85,7 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
         (b"", "the file is empty"),
         (b" \n\n", "the file is empty"),
         (b"a,label\n", "has a header and no rows"),
-        (b"alone\n1\n2\n", "no comma, semicolon, tab or bar divides its lines"),
+        (b"alone\n1\n2\n", "no comma, semicolon, tab or bar divides the file's lines"),
         (b"a,b,label\n1,2,x\n1,2,3,y\n", "line 3 has 4 fields and the header 3; put quotes around"),
         (b"a,label\n1,x\n2\n", "line 3 has 1 field and the header 2"),
         (b"5.1,3.5,0\n4.9,3.0,1\n", "holds numbers (5.1, 3.5, 0, ...) and no names; add a header line"),

@@ -202,7 +202,7 @@ def test_what_may_be_a_thousand_or_a_fraction_is_asked_for(tmp_path):
         ({"label": lambda i: "ill"}, "column 'label' says 'ill' in every row; two classes or more are needed"),
         ({"label": lambda i: ""}, "column 'label' is empty; choose the column that holds the label"),
         ({"label": lambda i: "" if i % 5 < 2 else "ab"[i % 2]}, "column 'label' is empty in 40% of the rows"),
-        ({"label": lambda i: i / 3}, "has 40 different values, too many for classes; make ranges of it"),
+        ({"label": lambda i: i / 3}, "has 40 different values, too many for classes; group them into"),
         (
             {"label": lambda i: ["AA", "aa", "Aa"][i % 3]},
             "column 'label' has the classes 'AA' and 'Aa'; if they are one, --read label:Aa=AA; if not, rename one",
@@ -217,7 +217,7 @@ def test_each_mistake_gets_one_sentence_with_the_fix(tmp_path, more, sentence):
 @pytest.mark.parametrize("said", [{"leave_out": ("agee",)}, {"keep": ("agee",)}, {"label": "labell"}])
 def test_a_wrong_column_is_answered_with_the_nearest(tmp_path, said):
     near = "label" if "label" in said else "age"
-    assert f"did you mean {near!r}? there are age, label" in refusal(tmp_path, **said)
+    assert f"did you mean {near!r}? the columns are age, label" in refusal(tmp_path, **said)
 
 
 def test_too_few_rows_are_refused(tmp_path):

@@ -176,7 +176,7 @@ def test_rows_are_of_the_mechanism_and_changed_code_is_measured_again(capsys, mi
         ("no_such_module:mine", "no_such_module can't be imported: ModuleNotFoundError: No module named"),
         ("no/such.py:mine", "no/such.py can't be imported: FileNotFoundError"),
         ("{}:Nothing", "{} has no Nothing"),
-        ("{}:number", "number can't be made: TypeError"),
+        ("{}:number", "calling number to create the mechanism failed: TypeError"),
         ("json:JSONDecoder", "JSONDecoder is not a mechanism: it needs classes and sample(labels, rng)"),
         ("{}:Raises", "{}:Raises raised KeyError: 'no such label\\nreally' (mine.py, line "),
     ],
@@ -200,7 +200,7 @@ def test_only_what_claims_to_be_resampling_is_measured_beside_it(mine):
 @pytest.mark.parametrize(
     ("more", "line"),
     [
-        (["--flip", "0.3"], "--flip: 0.3 given, and"),
+        (["--flip", "0.3"], "--flip: 0.3 given, but the flip probability of"),
         (["--engine", "virtual"], "--engine: 'virtual' given"),
         (["--peers", "64"], "--peers: 64 given"),
     ],

@@ -137,7 +137,7 @@ def test_the_commands_take_the_virtual_engine(capsys, tmp_path):
 def test_processes_are_measured_one_round_at_a_time(capsys, tmp_path):
     command = ["measure", "--engine", "processes", "--sizes", "8", "--out", str(tmp_path / "new"), "--jobs", "2"]
     assert main(command) == 2
-    assert capsys.readouterr().err.startswith("p2p-labeldp: --jobs: one round at a time is possible")
+    assert capsys.readouterr().err.startswith("p2p-labeldp: --jobs: --engine processes runs one round at a time")
     assert not (tmp_path / "new").exists()
     assert network_source.PEERS == 256
 
