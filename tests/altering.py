@@ -1,21 +1,21 @@
-"""Bytes that aren't what they were."""
+"""Damages bytes for tests of decoders and signatures."""
 
 from hypothesis import strategies as st
 
 
 def altered(data: bytes, at: int = -1) -> bytes:
-    """``data`` with one bit flipped in the byte at ``at``; a byte written over could be the byte that was there."""
+    """Returns ``data`` with one bit flipped in byte ``at``. Overwriting the byte could leave it unchanged."""
     at %= len(data)
     return data[:at] + bytes([data[at] ^ 1]) + data[at + 1 :]
 
 
 @st.composite
 def damaged(draw, data: bytes, *, lines: tuple[bytes, ...] = ()) -> bytes:
-    """The bytes with up to three things wrong; now and then unhurt.
+    """Returns the bytes with zero to three faults.
 
     Args:
         data: The bytes.
-        lines: What may be put behind the first line.
+        lines: Lines that can be inserted after the first line.
     """
     hurt = bytearray(data)
     wrongs = ["flip", "truncate", "extend", "insert", "repeat", *(["line"] if lines else [])]

@@ -1,4 +1,4 @@
-"""What tests of several packages share."""
+"""Settings and fixtures for all tests."""
 
 import asyncio
 import gc
@@ -16,7 +16,7 @@ from p2p_labeldp.network import event_loop as loops
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
-# How long an example takes, or to make one, says how busy the machine is; counts of examples bound the time of a test.
+# The time of an example depends on the computer's load, so only the number of examples limits a test.
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("unhurried")
 
@@ -24,7 +24,7 @@ ON_BOTH_LOOPS = re.compile(r"(^|\.)network\.(over_http\.|test_host$)")
 
 
 def pytest_asyncio_loop_factories(config, item):
-    """What stands on sockets has to hold on the loop of a process with one peer and on that of one with many."""
+    """Runs tests of sockets on both event loops: that of a process with one peer, and that of one with many."""
     loops_of_peers = {"one peer": asyncio.new_event_loop, "many peers": loops.busy}
     if ON_BOTH_LOOPS.search(item.module.__name__):
         return loops_of_peers
@@ -60,14 +60,14 @@ def _short_collections():
     gc.freeze()
 
 
-SIZES = (5, 12, 23, 40)  # unequal; the first is the least a cluster may have
+SIZES = (5, 12, 23, 40)  # unequal; the first is the minimum size of a cluster
 
 
 def make_study(*, seed=0, sizes=SIZES, labels=None, topology_seed=None, degree=4, **terms):
-    """A study of synthetic peers: one cluster around each of the points (0, 0), (20, 0), ..., ordinals shuffled.
+    """Returns a local round of synthetic peers in random order, with clusters around (0, 0), (20, 0), ...
 
-    The label is, nine times in ten, whether the second feature is positive; of more than two classes the third part of
-    the second feature's range, or the tenth.
+    With two classes, the label says whether the second feature is positive. With more classes, it is the quantile group
+    of that feature. About one label in ten is changed to the next class.
     """
     rng = np.random.default_rng(len(sizes))
     centres = np.array([[20.0 * i, 0.0] for i in range(len(sizes))])
@@ -82,7 +82,7 @@ def make_study(*, seed=0, sizes=SIZES, labels=None, topology_seed=None, degree=4
         "flip_probability": 0.1,
         "tolerated_loss": 0.05,
         "minimum_size": min(sizes),
-        # Sixteen and eight periods of gossip: 300 rounds of 80 peers on as many graphs all went without a loss.
+        # Phases of 16 and 8 gossip periods: 300 rounds of 80 peers, each on another graph, lost no report.
         "deadlines": Deadlines(join=16.0, exchange=24.0, closing=32.0, report=40.0),
         "gossip_period": 1.0,
         "study": True,
@@ -110,7 +110,7 @@ def _labels(feature, noise, num_classes):
 
 @pytest.fixture(scope="session")
 def study_of():
-    """``make_study``."""
+    """Returns ``make_study``."""
     return make_study
 
 

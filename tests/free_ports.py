@@ -6,10 +6,10 @@ _RESERVED = []
 
 
 def free_ports(count):
-    """So many that nobody listens on, and that nobody is given by chance for as long as this process lives.
+    """Returns ``count`` free ports, which stay reserved until this process ends.
 
-    Each is kept bound, and not listened on: the kernel then chooses it for nobody, neither for who asks for any port
-    nor for who connects, and a server that asks for it and sets SO_REUSEADDR, as ours do, gets it.
+    Each port is bound to a socket that does not listen, so the kernel never assigns it to another socket by chance. A
+    server can still bind it with SO_REUSEADDR, as the package's servers do.
     """
     held = [socket.socket() for _ in range(count)]
     for one in held:

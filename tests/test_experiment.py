@@ -1,4 +1,4 @@
-"""A configuration and a seed give one result on every engine; what is impossible is told before anything starts."""
+"""A configuration and a seed give one result on every engine. Impossible settings are refused before the start."""
 
 import collections
 import functools
@@ -35,7 +35,7 @@ def run_small(*overrides, engine="population", seed=0):
 
 
 def timeless(result):
-    """All but what depends on the clock and on the network."""
+    """Returns the result without the values that depend on the clock or the network."""
     return msgspec.structs.replace(result, seconds={}, messages=None, bytes=None)
 
 
@@ -66,7 +66,7 @@ def test_one_seed_gives_one_result_and_another_seed_another(engine):
 
 
 @pytest.mark.parametrize("engine", ["population", "virtual"])
-def test_the_result_says_what_each_cluster_is_promised(engine):
+def test_the_result_has_the_guarantee_of_each_cluster(engine):
     done = run_small("mechanism.target_epsilon=2", engine=engine, seed=1)
     sizes = prepare(small(), engine=engine, seed=1).sizes.tolist()
     assert [(cluster.id, cluster.size) for cluster in done.result.clusters] == list(enumerate(sizes))
@@ -75,7 +75,7 @@ def test_the_result_says_what_each_cluster_is_promised(engine):
         assert cluster.flip_probability == plan.flip_probability
         assert cluster.delta == 1 / cluster.size**2
         found = roster_epsilon(cluster.size, plan.holding_minimum, plan.flip_probability, plan.delta)
-        assert cluster.epsilon == 2.0  # what it was planned for; the least is within the flip's digits of it
+        assert cluster.epsilon == 2.0  # the target; the exact epsilon differs only by the rounding of the flip
         assert found <= 2.0 < 1.0001 * found
         assert cluster.local_epsilon == pytest.approx(
             math.log((1 - cluster.flip_probability) / cluster.flip_probability)
@@ -157,10 +157,10 @@ def test_a_permutation_is_planned_by_the_shuffles_own_epsilon():
         assert held == cluster.epsilon <= 0.8 < missed
     resampled = run_small("mechanism.target_epsilon=0.8", "mechanism.tolerated_loss=0", engine="population", seed=0)
     for permuted, other in zip(done.clusters, resampled.result.clusters, strict=True):
-        assert permuted.flip_probability > other.flip_probability  # a shuffle is the dearer of the two
+        assert permuted.flip_probability > other.flip_probability  # a shuffle needs more flips
 
 
-def test_in_a_permutation_each_peer_serves_one_asker_and_in_resampling_not():
+def test_each_member_is_selected_once_in_a_permutation_but_not_in_resampling():
     for kind, once in (("permute", True), ("resample", False)):
         facts = run_small(f"exchange.kind={kind}", engine="population", seed=0).facts
         served = [fact.mate for fact in facts if isinstance(fact, Asked)]
@@ -168,11 +168,11 @@ def test_in_a_permutation_each_peer_serves_one_asker_and_in_resampling_not():
         assert (sorted(served) == list(range(60))) is once
 
 
-# --- who learns what ------------------------------------------------------------------------------------------------
+# -- adversaries ------------------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("engine", ["population", "virtual"])
-def test_every_result_says_who_learns_what_in_the_worst_cluster(engine):
+def test_every_result_has_each_adversarys_guarantee_for_the_worst_cluster(engine):
     done = run_small(engine=engine, seed=0).result
     alone, one, everyone, mates = done.views
     assert [view.view for view in done.views] == ["learner", "learner+1", "learner+all", "mates"]
@@ -226,14 +226,14 @@ def test_seconds_have_the_phases_and_a_total():
     assert [seconds[name] for name in ("join", "exchange", "closing", "report")] == [30, 7, 4, 9.5]
 
 
-def test_versions_name_the_package_and_what_it_computed_with():
+def test_versions_name_the_package_and_its_libraries():
     versions = run_small(engine="population", seed=0).result.versions
     assert versions["p2p_labeldp"] == p2p_labeldp.__version__
     assert versions["numpy"] == np.__version__
     assert {"python", "scikit_learn", "scipy"} <= set(versions)
 
 
-# --- the engine with processes, played by the virtual one ---------------------------------------------------------
+# -- the virtual engine in place of processes -------------------------------------------------------------------------
 
 
 class Watched(experiment.Silence):
@@ -261,7 +261,7 @@ def played_in_memory(drop=()):
     return play
 
 
-def test_the_launchers_facts_are_passed_on_as_they_arrive(monkeypatch):
+def test_the_launchers_events_are_passed_on_as_they_arrive(monkeypatch):
     monkeypatch.setattr(launcher, "play", played_in_memory())
     watched = Watched()
     done = run(small("network.peers_per_process=7"), engine="processes", seed=2, progress=watched)
@@ -273,7 +273,7 @@ def test_the_launchers_facts_are_passed_on_as_they_arrive(monkeypatch):
     assert transcript(done.facts) == transcript(run(small(), engine="population", seed=2).facts)
 
 
-def test_a_peer_of_which_no_end_is_known_has_failed(monkeypatch):
+def test_a_peer_without_an_outcome_has_failed(monkeypatch):
     monkeypatch.setattr(launcher, "play", played_in_memory(drop={4, 7}))
     assert run(small(), engine="processes", seed=2).result.outcomes == {"reported": 58, "failed": 2}
 
@@ -287,7 +287,7 @@ def test_an_interrupt_passes_through(monkeypatch):
         run(small(), engine="processes", seed=0)
 
 
-# --- what is impossible --------------------------------------------------------------------------------------------
+# -- impossible settings ----------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("engine", experiment.ENGINES)
@@ -311,20 +311,20 @@ def test_an_impossible_experiment_is_refused_before_anything_starts(monkeypatch,
 
 
 @pytest.mark.parametrize("overrides", [["policy.epsilon=1"], ["policy.colluders=2", "policy.colluder_epsilon=1"]])
-def test_limits_of_peers_are_refused_where_there_are_none(overrides):
+def test_limits_of_peers_are_refused_on_an_engine_without_peers(overrides):
     with pytest.raises(ConfigurationError, match="it is peers that keep limits"):
         run_small(*overrides, engine="population", seed=0)
 
 
 def test_peers_keep_the_limits_of_the_configuration():
-    """At epsilon 1 these clusters have a local epsilon around 2.5: a limit of 1 stops everybody, one of 5 nobody."""
+    """At epsilon 1 these clusters have a local epsilon near 2.5. A limit of 1 stops all peers, a limit of 5 none."""
     for limit, outcome in ((1, "refused"), (5, "reported")):
         played = run_small(f"policy.local_epsilon={limit}", engine="virtual", seed=0).result
         assert played.outcomes == {outcome: played.peers}
 
 
 @pytest.mark.parametrize("engine", ["processes", "virtual"])
-def test_a_permutation_is_refused_where_peers_talk(monkeypatch, engine):
+def test_a_permutation_is_refused_on_engines_with_peers(monkeypatch, engine):
     monkeypatch.setattr(launcher, "play", lambda *_, **__: pytest.fail("processes were started"))
     with pytest.raises(ConfigurationError) as caught:
         run(small("exchange.kind=permute"), engine=engine, seed=0)
@@ -379,7 +379,7 @@ def test_the_packages_names_are_those_of_its_modules():
 
 
 @pytest.mark.parametrize(("name", "classes"), [("iris", 3), ("digits-10", 10)])
-def test_more_than_two_classes_run_the_same_on_machines_and_arrays(name, classes):
+def test_more_than_two_classes_give_the_same_result_on_state_machines_and_arrays(name, classes):
     chosen = config.load(name, ["data.peers=90", "clusters.count=3", "output.reports=true"])
     arrays, machines = (experiment.run(chosen, engine=engine, seed=4) for engine in ("population", "virtual"))
     assert transcript(arrays.facts) == transcript(machines.facts)
@@ -394,7 +394,7 @@ def test_more_than_two_classes_run_the_same_on_machines_and_arrays(name, classes
     assert arrays.result.views[0].method.startswith(f"certified bound: resampling, {classes} classes, ")
 
 
-def test_a_flip_that_would_tell_the_label_of_so_many_classes_is_refused():
+def test_a_flip_probability_too_large_for_the_number_of_classes_is_refused():
     experiment.prepare(config.load("iris", ["mechanism.flip_probability=0.6"]), engine="population", seed=0)
     with pytest.raises(
         ConfigurationError, match=r"mechanism\.flip_probability: 0\.7 given; 0 to 0\.666667 is possible"

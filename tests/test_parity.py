@@ -1,4 +1,4 @@
-"""One seed, one round: the population engine and the machines on the virtual network agree to the last fact."""
+"""For one seed, the population engine and the virtual engine give the same events."""
 
 import numpy as np
 import pytest
@@ -25,7 +25,7 @@ def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(study_o
 
 @pytest.mark.parametrize("terms", [{"flip_probability": 0.6}, {"target_epsilon": 1.0}])
 @pytest.mark.parametrize(("num_classes", "seed"), [(3, 0), (3, 1), (10, 2), (10, 3)])
-def test_more_than_two_classes_are_told_alike(study_of, num_classes, seed, terms):
+def test_more_than_two_classes_give_the_same_reports(study_of, num_classes, seed, terms):
     study = study_of(seed=seed, classes=tuple(map(str, range(num_classes))), **terms)
     assert len(np.unique(study.labels)) == num_classes
     transcript, reports = on_arrays(study)
@@ -47,7 +47,7 @@ def test_another_seed_gives_another_transcript(study_of):
     assert transcripts[0][1] != transcripts[1][1]
 
 
-def test_who_knows_whom_first_and_how_slow_messages_are_decides_nothing(study_of):
+def test_first_contacts_and_latency_do_not_change_the_round(study_of):
     expected = on_arrays(study_of(seed=3))
     assert on_machines(study_of(seed=3, topology_seed=8))[:2] == expected
     slow = virtual.play(study_of(seed=3), latency=(0.05, 0.2))

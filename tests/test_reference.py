@@ -1,4 +1,4 @@
-"""The API reference is made of docstrings: they are whole, and its pages are made without a warning."""
+"""The docstrings of the API reference are complete, and its pages are built without a warning."""
 
 import ast
 import dataclasses
@@ -31,7 +31,7 @@ def section(documented, name):
 
 
 def fields_with_a_docstring(section_type):
-    """Of a class whose fields have theirs below them."""
+    """Returns the fields of a class that have a docstring below them."""
     tree = ast.parse(inspect.getsource(section_type))
     body = tree.body[0].body
     return {
@@ -42,7 +42,7 @@ def fields_with_a_docstring(section_type):
 
 
 def missing(documented):
-    """What the docstring of a public object does not explain."""
+    """Returns the names that the docstring of a public object does not explain."""
     if not (inspect.getdoc(documented) or "").strip() or not documented.__doc__:
         return {"everything"}
     if inspect.isfunction(documented):
@@ -56,11 +56,11 @@ def missing(documented):
 
 
 @pytest.mark.parametrize("name", PUBLIC)
-def test_every_public_object_explains_all_that_it_takes(name):
+def test_every_public_object_explains_all_its_arguments(name):
     assert missing(PUBLIC[name]) == set()
 
 
-def test_a_docstring_that_lacks_something_is_seen():
+def test_an_incomplete_docstring_is_detected():
     def short(size, loss):
         """Does it.
 

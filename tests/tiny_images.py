@@ -69,7 +69,7 @@ def install(monkeypatch):
 
 
 def write(directory, name="mnist", *, compressed=True):
-    """The files of a set where they are looked for; returns their folder."""
+    """Writes the files of a data set where the package looks for them, and returns their folder."""
     folder = directory / name
     folder.mkdir(parents=True, exist_ok=True)
     for file, content in CONTENTS[name].items():
@@ -81,7 +81,7 @@ def write(directory, name="mnist", *, compressed=True):
 
 
 def archive(contents, folder="cifar-10-batches-bin"):
-    """A compressed archive of these files, and of one that nobody wants."""
+    """Returns a compressed archive of these files and one unwanted file."""
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w:gz") as members:
         for name, content in {**contents, "../escaped": b"x"}.items():

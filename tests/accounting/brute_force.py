@@ -1,4 +1,4 @@
-"""Oracles written from the definitions alone: every flip and draw of a small cluster, one by one, in rationals."""
+"""Reference values from the definitions: enumerates every flip and selection of a small cluster, in fractions."""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -24,7 +24,7 @@ def flips(labels: Iterable[int], flip: Fraction) -> Iterable[tuple[tuple[int, ..
 
 
 def reports_by_reporter(labels: Iterable[int], flip: Fraction, reports: int) -> Law:
-    """The learner's whole view, who reported what, by enumerating flips and draws."""
+    """Returns the distribution of the learner's view, which is the report of each member."""
     labels = tuple(labels)
     law: Law = defaultdict(Fraction)
     for flipped, probability in flips(labels, flip):
@@ -34,12 +34,15 @@ def reports_by_reporter(labels: Iterable[int], flip: Fraction, reports: int) -> 
 
 
 def worst(laws: dict[int, tuple[Law, Law]], exp_epsilon: Fraction) -> Fraction:
-    """Over the label counts k and both directions; ``laws[k]`` are the laws for victim 0 and 1."""
+    """Returns the largest delta over label counts k and both directions.
+
+    ``laws[k]`` are the distributions for the victim's labels 0 and 1.
+    """
     return max(max(divergence(p, q, exp_epsilon), divergence(q, p, exp_epsilon)) for p, q in laws.values())
 
 
 def k_class_worst(num_classes: int, size: int, flip: Fraction, exp_epsilon: Fraction) -> Fraction:
-    """K classes: the worst histogram of the others, victim label 0 against 1, by the law of the reports' histogram."""
+    """Returns delta for K classes: victim label 0 against 1, with the worst histogram of the other labels."""
     other = flip / (num_classes - 1)
     channel = [[1 - flip if i == j else other for j in range(num_classes)] for i in range(num_classes)]
     worst_value = Fraction(0)
@@ -86,11 +89,11 @@ def k_class_flips(
 def roster_view(
     labels: tuple[int, ...], flip: Fraction, num_classes: int, *, size: int, holding: int, colluders: int = 0
 ) -> Law:
-    """What leaves a roster of which the first ``len(labels)`` members answer, by enumerating all flips and all draws.
+    """Returns the distribution of the learner's view if only the first ``len(labels)`` members of a roster answer.
 
-    The last ``colluders`` of those who answer tell the learner their flipped label, whom they asked, what they hold,
-    and who asked them. Who holds nothing is seen; with fewer than ``holding`` who hold an answer nothing leaves but
-    what colluders know.
+    The last ``colluders`` of these members give the learner their flipped label, their selected member, their answer
+    and the requests that they got. The learner sees which members hold no answer. If fewer than ``holding`` members
+    hold one, the learner gets only the colluders' data.
     """
     law: Law = defaultdict(Fraction)
     pool = len(labels)
@@ -110,10 +113,11 @@ def roster_view(
 def coalition_view(
     victim: int, honest: tuple[int, ...], colluders: tuple[int, ...], flip: Fraction, query_logs: bool
 ) -> Law:
-    """Everything the learner with the colluders sees, by enumerating all flips and all draws.
+    """Returns the distribution of the view of the learner and the colluding members.
 
-    Members: 0 is the victim, then the other honest ones, then the colluders, whose flipped bits, draws and (with query
-    logs) askers the learner knows. Everybody's report is the box it was given.
+    Member 0 is the victim. The other honest members follow, then the colluders. The learner knows the colluders'
+    flipped labels and selected members, and with query logs also the requests that they got. Each member reports the
+    sealed label that it received.
     """
     labels = (victim, *honest, *colluders)
     size, first = len(labels), 1 + len(honest)

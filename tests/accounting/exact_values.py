@@ -159,7 +159,7 @@ ROWS = [
     (50, 75, 0.01, {0.5: 0.4210730728507116, 1: 0.2558151265257211, 2: 1.200391426090792e-05}, 1.737348948142477),
 ]
 
-# Cluster size, reports, flip probability, epsilon, least worst count of ones, direction (add: victim 0 against 1).
+# Cluster size, reports, flip probability, epsilon, smallest worst count of ones, direction (add: victim 0 against 1).
 WORST = [
     (4, 8, 0.1, 0.5, 0, "add"),
     (4, 8, 0.1, 1.0, 0, "add"),
@@ -451,7 +451,7 @@ COALITIONS = [
     (10, 3, 0.25, True, 2.0, 0.0),
 ]
 
-# The same with all true labels zero, for clusters too large to enumerate: the larger of the two directions.
+# Coalitions with all true labels zero, for clusters too large to enumerate: the larger delta of the two directions.
 ALL_ZERO_COALITIONS = [
     (50, 1, 0.1, False, 0.5, 0.02476357066702389),
     (50, 1, 0.1, False, 1.0, 0.01256343781946565),

@@ -77,13 +77,13 @@ def test_epsilon_inverts_the_profile():
         assert delta_at(30, flip_probability, found * (1 - 1e-9)) >= delta * (1 - 1e-6)
 
 
-def test_a_flip_of_one_half_tells_nothing():
+def test_a_flip_probability_of_one_half_reveals_nothing():
     assert epsilon(cluster_size=10, flip_probability=0.5, delta=0.0) == 0.0
     (loss,) = profile(cluster_size=10, flip_probability=0.5, epsilons=[0.0])
     assert (loss.delta, loss.worst_ones, loss.direction) == (0.0, 0, "add")
 
 
-def test_no_flip_is_never_private():
+def test_without_flips_there_is_no_privacy():
     floor = 1 - (1 - 1 / 12) ** 12
     losses = profile(cluster_size=12, flip_probability=0.0, epsilons=[0.0, 5.0, 800.0])
     assert [loss.delta for loss in losses] == pytest.approx([floor] * 3, rel=1e-10)
@@ -149,11 +149,13 @@ def test_the_fast_bound_is_the_exact_value(size, flip_probability, reports, poin
     exact = delta_at(size, flip_probability, point, reports)
     fast = worst_delta(Pool(size, flip_probability, 1e-24), reports, point)
     assert exact * (1 - 1e-9) <= fast <= exact * (1 + 1e-9) + 1e-22
-    cut = worst_delta(Pool(size, flip_probability, 1e-3), reports, point)  # a coarse window is charged, not forgotten
+    cut = worst_delta(
+        Pool(size, flip_probability, 1e-3), reports, point
+    )  # the probability outside a narrow window is added to delta
     assert exact * (1 - 1e-9) <= cut <= exact + 0.01
 
 
-def test_all_label_counts_of_a_pool_have_laws_that_sum_to_one():
+def test_distributions_sum_to_one_for_all_label_counts_of_a_pool():
     pool = Pool(75, 0.03, 0.0)
     for chunk in pool.chunks():
         assert pool.laws(chunk).sum(axis=1) == pytest.approx(np.ones(chunk.last - chunk.first + 1), rel=1e-12)

@@ -1,4 +1,4 @@
-"""What the learner gains from mates that tell it all they see."""
+"""The guarantee against a learner with colluding members."""
 
 import math
 from fractions import Fraction
@@ -24,7 +24,9 @@ def test_exact_values_are_met(size, colluders, flip_probability, logs, point, wo
 
 
 @pytest.mark.parametrize(("size", "colluders", "flip_probability", "logs", "point", "zero"), ALL_ZERO_COALITIONS)
-def test_all_zero_labels_are_never_the_whole_story(size, colluders, flip_probability, logs, point, zero):
+def test_delta_is_at_most_three_percent_above_that_of_all_zero_labels(
+    size, colluders, flip_probability, logs, point, zero
+):
     group = Coalition(cluster_size=size, colluders=colluders, flip_probability=flip_probability, query_logs=logs)
     assert zero * (1 - 1e-9) <= coalition.delta(group, point) <= 1.03 * zero
 
@@ -46,12 +48,12 @@ def test_enumerating_every_flip_and_draw_gives_the_same(colluders, logs):
         assert coalition.delta(group, math.log(point)) == pytest.approx(float(exact), abs=1e-11)
 
 
-def test_one_mate_undoes_a_thousand():
+def test_one_colluder_among_a_thousand_gives_nearly_the_local_epsilon():
     group = Coalition(cluster_size=1000, colluders=1, flip_probability=0.01)
     assert coalition.epsilon(group, 1e-6) == pytest.approx(4.594, abs=5e-4)
 
 
-def test_nobody_colluding_is_the_learner_alone():
+def test_without_colluders_the_guarantee_is_that_against_the_learner():
     group = Coalition(cluster_size=20, colluders=0, flip_probability=0.1)
     assert coalition.epsilon(group, 1 / 400) == resampling.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
 
@@ -88,7 +90,7 @@ def test_more_colluders_never_see_less(size, colluders, flip_probability, point)
     assert coalition.delta(more, point) <= coalition.delta(less_flip, point) * slack
 
 
-def test_more_rounds_ask_more_people():
+def test_more_rounds_reveal_more_to_colluders():
     costs = [
         coalition.delta(Coalition(cluster_size=12, colluders=1, flip_probability=0.1, rounds=rounds), 1.0)
         for rounds in (1, 2, 5)
@@ -99,7 +101,7 @@ def test_more_rounds_ask_more_people():
     )
 
 
-def test_everyone_else_colluding_is_nearly_local():
+def test_epsilon_is_nearly_local_if_all_other_members_collude():
     group = Coalition(cluster_size=3, colluders=2, flip_probability=0.1)
     assert coalition.epsilon(group, 0.0) == local_epsilon(0.1)
     assert coalition.delta(group, local_epsilon(0.1) + 1e-12) == 0.0
@@ -119,7 +121,7 @@ def test_the_bound_is_inverted_from_few_evaluations(monkeypatch, colluders, flip
     assert len(calls) < 60
 
 
-def test_a_crowd_of_colluders_is_bounded_without_its_law(monkeypatch):
+def test_many_colluders_are_bounded_without_their_distribution(monkeypatch):
     group = Coalition(cluster_size=400, colluders=150, flip_probability=0.1)
     by_law = coalition.delta(group, 0.7)
     monkeypatch.setattr(coalition, "MANY_DRAWS", 0)
@@ -129,7 +131,7 @@ def test_a_crowd_of_colluders_is_bounded_without_its_law(monkeypatch):
     assert law[most + 1 :].sum() <= exceeded
 
 
-def test_without_flips_a_delta_above_the_chance_of_being_asked_still_says_something():
+def test_without_flips_a_delta_above_the_probability_of_a_request_gives_a_guarantee():
     group = Coalition(cluster_size=50, colluders=1, flip_probability=0.0)
     assert coalition.epsilon(group, 0.01) == math.inf
     assert coalition.epsilon(group, 0.99) == 0.0
@@ -143,7 +145,7 @@ def test_many_classes_are_bounded():
 
 
 @pytest.mark.parametrize(("size", "holding", "colluders"), [(6, 6, 1), (12, 11, 1), (12, 10, 2)])
-def test_a_roster_with_mates_covers_the_coalition_of_a_full_house(size, holding, colluders):
+def test_the_bound_of_a_roster_with_colluders_covers_a_round_without_losses(size, holding, colluders):
     full = Coalition(cluster_size=size, colluders=colluders, flip_probability=0.2)
     for point in (0.2, 0.8):
         promised = planning.roster_profile(size, holding, 0.2, point, colluders)

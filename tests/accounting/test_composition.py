@@ -1,4 +1,4 @@
-"""dp-accounting agrees with the exact laws within its grid, and composes fresh rounds."""
+"""dp-accounting agrees with the exact distributions within its grid, and composes rounds with new flips."""
 
 import math
 import sys
@@ -27,7 +27,7 @@ def test_every_count_is_within_an_interval_of_dp_accounting(size, flip_probabili
 
 
 def test_a_symmetric_distribution_would_under_report():
-    """Why ``symmetric=False``: with its default the library looks at one direction."""
+    """By default the library checks only one direction, so ``symmetric=False`` is needed."""
     laws = composition.mixture_pair(composition.Mixture(ones=0, zeros=19, uniform=0, reports=20, flip_probability=0.02))
     zero = {t: math.log(mass) for t, mass in enumerate(laws.left) if mass > 0}
     one = {t: math.log(mass) for t, mass in enumerate(laws.right) if mass > 0}
@@ -45,7 +45,7 @@ def test_fresh_rounds_compose_to_the_tabulated_values(rounds, expected):
     assert found == pytest.approx(expected, abs=2e-3)
 
 
-def test_two_fresh_rounds_are_the_product_law_of_the_worst_count():
+def test_two_fresh_rounds_have_the_product_distribution_of_the_worst_count():
     size, flip_probability, delta = 6, 0.2, 1 / 36
     worst = 0.0
     for ones in range(size):
@@ -69,7 +69,7 @@ def test_fresh_rounds_never_cost_more_than_basic_composition():
     assert found <= 4 * resampling.epsilon(delta=1e-3 / 4, **question)
 
 
-def test_the_extremes_of_composition():
+def test_composition_accepts_extreme_values():
     ask = composition.fresh_rounds_epsilon
     assert ask(cluster_size=10, flip_probability=0.5, rounds=5, delta=0.0) == 0.0
     assert ask(cluster_size=10, flip_probability=0.0, rounds=5, delta=0.1) == math.inf
@@ -104,7 +104,7 @@ def test_more_rounds_than_memory_holds_are_refused():
     assert 0 < asked(2, 0.3) < 2 * asked(1, 0.3)
 
 
-def test_the_upper_tail_that_is_not_walked_is_charged():
+def test_the_omitted_upper_tail_is_added_to_delta():
     mixture = composition.Mixture(ones=0, zeros=2999, uniform=0, reports=3000, flip_probability=0.05)
     pair = composition.mixture_pair(mixture)
     assert pair.left.size < 1500  # of 3001

@@ -1,4 +1,4 @@
-"""A guarantee is validated at birth."""
+"""A guarantee is validated when it is created."""
 
 import math
 

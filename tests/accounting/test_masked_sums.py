@@ -51,6 +51,6 @@ def test_fewer_honest_members_protect_less():
     assert found[44] == found[45] == 1.0
 
 
-def test_nobody_honest_is_refused():
+def test_zero_honest_members_are_refused():
     with pytest.raises(ConfigurationError, match="honest: 0 given"):
         masked_sums.epsilon(honest=0, shares=3, noise_scale=Fraction(1), num_classes=2)

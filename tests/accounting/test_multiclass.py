@@ -47,7 +47,7 @@ def test_a_thousand_members_have_the_tabulated_values():
     assert local_epsilon(0.02, 3) == pytest.approx(4.585, abs=5e-4)
 
 
-def test_the_three_category_law_of_a_moderate_cluster_is_below_the_bound():
+def test_the_exact_delta_of_three_categories_is_below_the_bound():
     classes = Classes(cluster_size=200, num_classes=3, flip_probability=0.05)
     law = multiclass.three_categories(classes)
     assert float(law.left.sum()) == pytest.approx(1.0, abs=1e-9)
@@ -71,7 +71,7 @@ def test_two_classes_are_bounded_by_the_blanket():
     assert exact <= multiclass.epsilon(classes, 1e-3)
 
 
-def test_the_extremes_of_many_classes():
+def test_the_bound_accepts_extreme_values():
     uniform = Classes(cluster_size=10, num_classes=3, flip_probability=2 / 3)
     assert multiclass.epsilon(uniform, 0.01) == pytest.approx(0.0, abs=1e-9)
     bare = Classes(cluster_size=10, num_classes=3, flip_probability=0.0)

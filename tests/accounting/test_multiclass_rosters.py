@@ -1,4 +1,4 @@
-"""Rosters of K classes hold what is promised, whoever of them fails to answer: against enumeration, and by plan."""
+"""Rosters of K classes keep their guarantee, whichever members fail to answer."""
 
 import math
 import random
@@ -21,7 +21,7 @@ POINTS = (Fraction(1), Fraction(3, 2), Fraction(3))
 
 
 def worst_enumerated(num_classes, flip, *, size, pool, holding, colluders=0):
-    """Over all true labels of the others, victim 0 against 1, both directions, at each of ``POINTS``."""
+    """Returns the largest delta at each of ``POINTS``, over the other members' labels and both directions."""
     found = [Fraction(0)] * len(POINTS)
     for others in product(range(num_classes), repeat=pool - 1):
         first, second = (
@@ -40,7 +40,7 @@ def worst_enumerated(num_classes, flip, *, size, pool, holding, colluders=0):
     ("num_classes", "size", "pool", "holding"),
     [(3, 3, 3, 3), (3, 3, 3, 1), (3, 3, 2, 2), (3, 3, 2, 1), (3, 3, 1, 1), (4, 3, 2, 2), (4, 2, 2, 2), (4, 2, 1, 1)],
 )
-def test_no_labels_and_no_pool_that_enumeration_tries_lose_more_than_the_bound(num_classes, size, pool, holding):
+def test_enumerated_labels_and_pools_stay_within_the_bound(num_classes, size, pool, holding):
     flip = Fraction(1, 4)
     worst = worst_enumerated(num_classes, flip, size=size, pool=pool, holding=holding)
     for point, lost in zip(POINTS, worst, strict=True):
@@ -49,17 +49,17 @@ def test_no_labels_and_no_pool_that_enumeration_tries_lose_more_than_the_bound(n
 
 
 @pytest.mark.parametrize(("pool", "holding"), [(3, 3), (2, 1)])
-def test_no_coalition_that_enumeration_tries_learns_more_than_the_bound(pool, holding):
+def test_enumerated_coalitions_stay_within_the_bound(pool, holding):
     worst = worst_enumerated(3, Fraction(1, 4), size=3, pool=pool, holding=holding, colluders=1)
     for point, lost in zip(POINTS, worst, strict=True):
         promised = planning.roster_profile(3, holding, 0.25, math.log(point), 1, num_classes=3)
         assert float(lost) <= promised * (1 + 1e-12)
-        if pool == 3 and point == 1:  # and the learner alone is promised more than that, which the enumeration sees
+        if pool == 3 and point == 1:  # the enumeration shows that the guarantee against the learner alone is stronger
             assert float(lost) > planning.roster_profile(3, holding, 0.25, 0.0, num_classes=3)
 
 
 def naive(size, holding, flip, point, num_classes):
-    """The sum of the module's first lines, term by term, from the bound of ``multiclass``."""
+    """Computes the sum in the tested module's docstring term by term, from the bound of ``multiclass``."""
     worst = 0.0
     for pool in range(1, size + 1):
         weights = pmf(size, pool / size, 0, size)
@@ -77,7 +77,7 @@ def naive(size, holding, flip, point, num_classes):
     ("size", "holding", "flip", "point", "num_classes"),
     [(10, 9, 0.25, 0.8, 3), (20, 19, 0.28, 1.0, 3), (12, 6, 0.6, 0.5, 10), (16, 1, 0.3, 0.4, 4), (3, 3, 0.6, 1.0, 10)],
 )
-def test_the_profile_is_the_sum_it_claims_to_be(size, holding, flip, point, num_classes):
+def test_the_profile_equals_its_defining_sum(size, holding, flip, point, num_classes):
     local = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip).local_delta(point)
     charged = cut_off_delta(size, holding, flip, point, num_classes)
     exact = min(local, naive(size, holding, flip, point, num_classes) + charged)
@@ -88,7 +88,7 @@ def test_the_profile_is_the_sum_it_claims_to_be(size, holding, flip, point, num_
 
 
 def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_the_smallest():
-    """Sizes, losses and epsilons from a fixed seed; ``naive`` shares neither cells nor blocks with the planner."""
+    """A fixed seed gives sizes, losses and epsilons. ``naive`` does not use the planner's cells or blocks."""
     rng = random.Random(22)
     for num_classes in (3, 3, 4, 10, 10, 100):
         size, loss = rng.randint(2, 14), rng.choice([0.0, 0.05, 0.3])
@@ -116,7 +116,7 @@ def test_plans_of_larger_rosters_are_those_that_bisection_found(size, num_classe
     )
 
 
-def test_the_accountant_of_two_classes_would_promise_what_three_do_not_hold():
+def test_the_guarantee_for_two_classes_does_not_hold_for_three():
     flip = planning.plan_roster(3, 1.0, 0.0).flip_probability
     lost = worst_enumerated(3, Fraction(flip), size=3, pool=3, holding=3)[0]
     assert float(lost) > planning.roster_profile(3, 3, flip, 0.0) * 1.01
@@ -132,7 +132,7 @@ def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
     assert planning.roster_epsilon(size, holding, flip, plan.delta, num_classes=num_classes) <= target * (1 + 1e-6)
 
 
-def test_cells_and_the_shuffles_divergence_in_place_of_laws_only_raise_the_bound(monkeypatch):
+def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch):
     question = (150, 143, 0.3, 0.3)
     fine = planning.roster_profile(*question, num_classes=3)
     for name, value in (("FINE", 8), ("LARGEST_N", 5), ("REPORT_CELLS", 2)):
@@ -147,7 +147,7 @@ def test_cells_and_the_shuffles_divergence_in_place_of_laws_only_raise_the_bound
         assert coarse != fine
 
 
-def test_more_loss_more_mates_and_fewer_flips_cost_more():
+def test_more_loss_more_colluders_and_fewer_flips_cost_more():
     least = planning.roster_epsilon(30, 30, 0.3, 1 / 900, num_classes=3)
     assert least < planning.roster_epsilon(30, 15, 0.3, 1 / 900, num_classes=3)
     assert least < planning.roster_epsilon(30, 30, 0.3, 1 / 900, 1, num_classes=3)
@@ -161,7 +161,7 @@ def test_a_large_cluster_is_within_two_percent_of_the_bound_without_loss():
     assert 0.98 < multiclass.resampled_bound(classes).epsilon(1e-6) <= 1.0
 
 
-def test_rosters_at_the_extremes():
+def test_rosters_accept_extreme_values():
     assert planning.roster_profile(10, 9, 2 / 3, 0.0, num_classes=3) < 1e-16  # rounding of 2/3
     assert planning.roster_epsilon(10, 9, 0.9, 0.01, num_classes=10) == 0.0
     assert planning.roster_epsilon(10, 9, 0.0, 0.01, num_classes=3) == math.inf
@@ -184,7 +184,7 @@ def test_impossible_rosters_are_refused():
 
 @pytest.mark.parametrize("num_classes", [2, 3, 256])
 @pytest.mark.parametrize("flip", [5e-324, 1e-310])
-def test_a_flip_too_small_to_be_accounted_for_is_none(num_classes, flip):
+def test_a_flip_probability_too_small_for_accounting_counts_as_zero(num_classes, flip):
     classes = {"num_classes": num_classes}
     for point in (0.0, 3.0, 800.0):
         promised = planning.roster_profile(5, 4, flip, point, **classes)

@@ -1,4 +1,4 @@
-"""Rosters are planned so that their guarantee holds whoever fails to answer."""
+"""Planned rosters keep their guarantee, whichever members fail to answer."""
 
 import math
 import random
@@ -31,7 +31,7 @@ def naive_roster_delta(size, holding, flip_probability, point):
     (3, 3, 0.109, 1.0), (10, 10, 0.073, 1.0), (20, 19, 0.06, 1.0),
     (12, 6, 0.2, 0.5), (15, 1, 0.3, 0.2), (8, 8, 0.001, 3.0)
 ])  # fmt: skip
-def test_the_roster_profile_is_the_sum_it_claims_to_be(size, holding, flip_probability, point):
+def test_the_roster_profile_equals_its_defining_sum(size, holding, flip_probability, point):
     exact = naive_roster_delta(size, holding, flip_probability, point)
     exact += cut_off_delta(size, holding, flip_probability, point)
     exact = min(exact, local_delta(flip_probability, point))
@@ -98,7 +98,7 @@ def test_the_roster_epsilon_is_one_that_was_evaluated_to_fit():
     assert planning.roster_profile(20, 19, 0.1, found * (1 - 1e-5)) > 1 / 400
 
 
-def test_rosters_at_the_extremes():
+def test_rosters_accept_extreme_values():
     assert planning.roster_profile(10, 9, 0.5, 0.0) == 0.0
     assert planning.roster_epsilon(10, 9, 0.5, 0.01) == 0.0
     assert planning.roster_epsilon(10, 9, 0.0, 0.01) == math.inf
@@ -107,7 +107,7 @@ def test_rosters_at_the_extremes():
     assert planning.roster_profile(1, 1, 0.1, 1.0) == pytest.approx(0.9 - math.e / 10)
 
 
-def test_the_coins_of_64_bits_are_charged():
+def test_delta_includes_the_bias_of_64_bit_random_words():
     """At f = 0.2 and eps just below the local one the exact delta vanishes and the charge remains."""
     assert 0 < planning.roster_profile(30, 30, 0.4, 0.4) < 1e-15
     assert not planning.roster_fits(30, 30, 0.4, 0.4, 0.0)
@@ -147,7 +147,7 @@ def test_impossible_holding_minima_are_refused(holding):
 
 
 @pytest.mark.parametrize(("size", "loss", "flip"), [(4, 0.75, 0.25214), (10, 0.95, 0.26626)])
-def test_a_plan_whose_local_delta_alone_is_small_enough_ends(size, loss, flip):
+def test_planning_ends_if_the_local_delta_alone_is_small_enough(size, loss, flip):
     assert planning.plan_roster(size, 1.0, loss).flip_probability == flip
 
 

@@ -1,4 +1,4 @@
-"""Probes: how many, what they let through, and that the charge covers every arrangement that was enumerated."""
+"""Number of probes, probability that they pass, and the term of delta that covers every enumerated arrangement."""
 
 import itertools
 

@@ -1,4 +1,4 @@
-"""Columns to compare with."""
+"""Published bounds that are shown for comparison."""
 
 import math
 
@@ -9,7 +9,7 @@ from p2p_labeldp.accounting import published_bounds as theorems
 from p2p_labeldp.errors import ConfigurationError
 
 
-def test_the_paper_s_statement_is_the_inverse_root_of_size_and_flip():
+def test_the_papers_bound_is_the_inverse_root_of_size_and_flip():
     assert theorems.paper_epsilon(cluster_size=1000, flip_probability=0.1) == pytest.approx(0.1)
     assert theorems.paper_cluster_size(epsilon=0.1, flip_probability=0.1) == pytest.approx(1000)
     assert theorems.paper_epsilon(cluster_size=5, flip_probability=0.1) == math.inf  # states nothing
@@ -26,7 +26,7 @@ def test_the_gaussian_limit_under_reports_the_exact_value_and_approaches_it():
     assert gaps[-1] < 0.06
 
 
-def test_the_gaussian_limit_at_its_ends():
+def test_the_gaussian_limit_accepts_extreme_values():
     assert theorems.gaussian_epsilon(cluster_size=10, flip_probability=0.5, delta=0.1) == 0.0
     assert theorems.gaussian_epsilon(cluster_size=10, flip_probability=0.0, delta=0.1) == math.inf
     assert theorems.gaussian_epsilon(cluster_size=10, flip_probability=0.4, delta=0.9) == 0.0

@@ -33,7 +33,7 @@ def test_resampling_costs_less_than_the_shuffle_and_the_shuffle_less_than_publis
     assert clones <= closed * slack <= local * slack**2
 
 
-def test_the_closed_form_says_something_for_large_clusters():
+def test_the_closed_form_gives_a_bound_for_large_clusters():
     question = {"cluster_size": 10**5, "flip_probability": 0.25, "delta": 1e-10}
     assert shuffle.epsilon(**question) < shuffle.clones_closed_form(**question) < local_epsilon(0.25)
 
@@ -51,7 +51,7 @@ def test_the_worst_count_of_a_shuffle_is_named():
     assert (loss.worst_ones, loss.direction) == (1, "add")
 
 
-def test_the_extremes_of_the_shuffle():
+def test_the_shuffle_accepts_extreme_values():
     assert shuffle.epsilon(cluster_size=10, flip_probability=0.5, delta=0.0) == 0.0
     assert shuffle.epsilon(cluster_size=10, flip_probability=0.1, delta=0.0) == pytest.approx(math.log(9))
     assert shuffle.epsilon(cluster_size=10, flip_probability=0.0, delta=0.5) == math.inf

@@ -1,4 +1,4 @@
-"""The least flip for every target, or the least cluster for a flip."""
+"""The smallest flip probability for a target, and the smallest cluster for a flip probability."""
 
 import math
 
@@ -15,7 +15,7 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 @pytest.mark.parametrize(
     ("size", "flip"), [(50, 0.0357), (100, 0.0235), (200, 0.0147), (500, 0.0075), (1000, 0.0044), (2000, 0.0025)]
 )
-def test_the_least_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_up(size, flip):
+def test_the_smallest_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_up(size, flip):
     found = plan(cluster_size=size, target_epsilon=1.0)
     assert flip - 1e-4 < found.flip_probability <= flip
     assert found.epsilon <= 1.0
@@ -28,7 +28,7 @@ def test_the_least_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_up(
 @pytest.mark.parametrize(
     ("size", "target", "delta"), [(2, 0.5, None), (10, 0.05, 1e-6), (40, 3.0, None), (30, 1.0, 0.2)]
 )
-def test_a_little_less_flip_misses_the_target(size, target, delta):
+def test_a_slightly_smaller_flip_misses_the_target(size, target, delta):
     found = plan(cluster_size=size, target_epsilon=target, delta=delta)
     assert found.epsilon <= target
     less = found.flip_probability * (1 - 2e-4)
@@ -76,14 +76,14 @@ def test_one_member_is_refused_unless_a_delta_is_given():
     assert found.epsilon <= 1.0 < local_epsilon(found.flip_probability)
 
 
-def test_the_least_size_holds_and_one_less_does_not():
+def test_the_smallest_size_meets_the_target_and_one_member_fewer_does_not():
     size = least_size(flip_probability=0.1, target_epsilon=0.5, most=5000)
 
     def at(size):
         return resampling.epsilon(cluster_size=size, flip_probability=0.1, delta=1 / size**2)
 
     assert at(size) <= 0.5 < at(size - 1)
-    assert least_size(flip_probability=0.5, target_epsilon=0.1, most=100) == 2  # 1/s^2 says nothing of one
+    assert least_size(flip_probability=0.5, target_epsilon=0.1, most=100) == 2  # 1/s^2 is 1 for one member
 
 
 def test_one_member_is_enough_where_its_own_flip_holds_the_target():
@@ -91,7 +91,7 @@ def test_one_member_is_enough_where_its_own_flip_holds_the_target():
     assert least_size(flip_probability=0.1, target_epsilon=0.5, delta=1e-6, most=1000) > 1
 
 
-def test_a_target_no_size_holds_is_refused():
+def test_a_target_that_no_size_meets_is_refused():
     with pytest.raises(ConfigurationError, match="members do not hold"):
         least_size(flip_probability=0.001, target_epsilon=0.1, most=200)
 
@@ -110,7 +110,7 @@ def test_impossible_targets_are_refused_by_name(field, arguments):
         plan(**{"cluster_size": 10, "target_epsilon": 1.0, **arguments})
 
 
-def test_more_classes_are_planned_by_the_bound_of_a_roster_that_loses_nobody():
+def test_more_classes_are_planned_by_the_bound_of_a_roster_without_losses():
     found = plan(cluster_size=30, target_epsilon=1.0, num_classes=3, local_target=4.0)
     assert found.holding_minimum is None
     assert (found.binding, found.local_epsilon) == ("learner", local_epsilon(found.flip_probability, 3))

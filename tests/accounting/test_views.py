@@ -1,4 +1,4 @@
-"""Every report says who learns what."""
+"""Each adversary has its own guarantee."""
 
 import math
 
@@ -17,7 +17,7 @@ def by_view(**question):
     return {guarantee.view: guarantee for guarantee in views(**question)}
 
 
-def test_the_four_views_of_a_cluster():
+def test_a_cluster_has_four_views():
     stated = views(cluster_size=20, flip_probability=0.1)
     assert [guarantee.view for guarantee in stated] == ["learner", "learner+1", "learner+all", "mates"]
     learner, one, everyone, mates = stated
@@ -37,7 +37,7 @@ def test_a_given_delta_is_that_of_every_coalition():
     assert stated["learner"].epsilon < stated["learner+1"].epsilon <= stated["learner+2"].epsilon
 
 
-def test_a_permutation_carries_the_shuffle_s_epsilon():
+def test_a_permutation_has_the_epsilon_of_a_shuffle():
     stated = by_view(cluster_size=20, flip_probability=0.1, exchange="permute")
     assert stated["learner"].epsilon == shuffle.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
     assert stated["learner+1"].delta == 1 / 400
@@ -65,14 +65,14 @@ def test_many_classes_publish_the_certified_bound():
     assert "bound" in stated["learner+1"].method
 
 
-def test_one_member_has_no_one_over_s_squared():
+def test_a_cluster_of_one_has_no_default_delta():
     with pytest.raises(ClusterTooSmall):
         views(cluster_size=1, flip_probability=0.1)
     stated = by_view(cluster_size=1, flip_probability=0.1, delta=0.2)
     assert set(stated) == {"learner", "learner+all", "mates"}
 
 
-def test_combinations_nobody_accounts_are_errors():
+def test_unsupported_combinations_are_errors():
     for question in (
         {"exchange": "permute", "reports": 10},
         {"num_classes": 3, "rounds": 2, "fresh": True},
@@ -86,7 +86,7 @@ def test_combinations_nobody_accounts_are_errors():
         views(cluster_size=20, flip_probability=0.1, exchange="gossip")
 
 
-def test_a_roster_states_what_holds_whoever_fails_to_answer():
+def test_the_guarantee_of_a_roster_holds_whichever_members_fail_to_answer():
     plan = plan_roster(20, 1.0, 0.05)
     stated = {guarantee.view: guarantee for guarantee in roster_views(plan=plan, target_epsilon=1.0)}
     assert set(stated) == {"learner", "learner+1", "learner+all", "mates"}

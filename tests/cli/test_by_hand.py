@@ -114,8 +114,7 @@ def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, kind):
 
 
 def assert_that_it_can_be_shown(directory, ids, *, learner, capsys):
-    """Checks that the saved round passes every check of `verify`, and that neither it nor its report contains who
-    requested whose label, or a true label."""
+    """Checks that the saved round passes `verify`, and that its files reveal no label request and no true label."""
     capsys.readouterr()
     assert main(["verify", str(directory), "--learner-key", learner, "--json"]) == 0
     verdict = json.loads(capsys.readouterr().out)

@@ -1,4 +1,4 @@
-"""``look``: a whole table at one glance, and a command that continues."""
+"""``look`` summarises a table and prints the next command."""
 
 import json
 import shlex
@@ -31,7 +31,7 @@ def test_the_command_at_the_end_runs_as_it_is(capsys, messy):
     assert (columns["age"]["missing"], columns["age"]["maximum"] < 100) == (3, True)
 
 
-def test_json_holds_the_same(capsys, messy):
+def test_json_has_the_same_content(capsys, messy):
     assert main(["look", messy, "--label", "outcome", "--json"]) == 0
     said = json.loads(capsys.readouterr().out)
     assert (said["rows"], [one["kind"] for one in said["columns"]][3]) == (150, "label")
@@ -50,7 +50,7 @@ def test_the_page_keeps_texts_as_text_and_says_nothing_about_single_labels(capsy
     assert "a name that ends with .html is needed" in capsys.readouterr().err
 
 
-def test_a_table_without_a_label_is_told_which_columns_can_be_one(capsys, messy):
+def test_without_a_label_the_possible_columns_are_listed(capsys, messy):
     assert main(["look", messy]) == 0
     assert "It can be one of 'sex', 'outcome'" in capsys.readouterr().out
     assert main(["run", messy]) == 2

@@ -74,7 +74,7 @@ def test_seeded_run_says_that_it_has_no_privacy(capsys, csv):
 
 
 def named(exchanged, facts):
-    """Both parties of the exchange; the learner by its name."""
+    """Returns both parties of a message, with "learner" in place of the learner's id."""
     learner = next(fact.id for fact in facts if isinstance(fact, Opened))
     return exchanged.peer, "learner" if exchanged.to == learner else exchanged.to
 

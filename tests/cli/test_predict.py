@@ -52,7 +52,7 @@ def test_rows_keep_their_cells_and_get_a_prediction(capsys, run, tmp_path):
     assert [row[:4] for row in rows] == NEW
     # The classes are far apart, and at most 1 % of the labels are flipped: a wrong model needs 30 flips of 160.
     assert [row[4] for row in rows[:3]] == ["ill", "well", ""]
-    assert rows[3][4] != ""  # the median stands for the missing value
+    assert rows[3][4] != ""  # the median replaces the missing value
     assert "not scored: ward '4E9' was not in the training table: line 4" in said
     assert "3 of 4 rows scored" in said
 

@@ -1,11 +1,11 @@
-"""What a program can rely on: public names with the arguments they take, commands with their options, configuration.
+"""Lists the public interface: names with their arguments, commands with their options, and configuration keys.
 
     python names.py > released-0.1.0.txt
 
 A line is ``module:name(argument, optional=, *, keyword=)``, with the module's path in the package, or ``p2p-labeldp
 command --option``, ``configuration key = default``, ``hash of configuration = hash``.
 ``released-0.1.0.txt`` was written with version 0.1.0, commit 5440487. The file of a later commit has only the lines
-that this commit added. Never write one of them anew: they are the promise.
+that this commit added. Never regenerate these files: they record what was released.
 """
 
 from __future__ import annotations

@@ -25,7 +25,7 @@ GONE: dict[str, str] = {
         for method in ("answer", "charge", "gone", "hold", "length_of", "refusal", "release", "welcome", "whole")
     },
 }
-"""Beginnings of lines in ``released-0.1.0.txt`` that hold no longer, each with its reason."""
+"""Beginnings of lines in ``released-0.1.0.txt`` that no longer hold, each with its reason."""
 
 
 def kept(lines):
@@ -47,7 +47,7 @@ def split(called):
 
 
 def misfit(old, new):
-    """Returns why a call that fits the arguments ``old`` may not fit ``new``; None if every such call does."""
+    """Returns why a call that fits the arguments ``old`` can fail with ``new``, or None if all such calls work."""
     (old_order, old_known), (new_order, new_known) = split(old), split(new)
     takes_any = any(name.startswith("**") for name in new_known)
     for name, optional in old_known.items():

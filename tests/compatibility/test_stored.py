@@ -1,7 +1,7 @@
-"""Files that version 0.1.0 stored open whole: a run, its statement, a manifest, the states of a peer and a learner.
+"""Files of version 0.1.0 can be read: a run, its statement, a manifest, and the states of a peer and a learner.
 
 ``stored-0.1.0/`` was written by version 0.1.0, commit 5440487, in a round of three peers by hand. Its keys were made
-for these tests and protect no data. Never write it anew.
+for these tests and protect no data. Never regenerate it.
 """
 
 import json

@@ -1,4 +1,4 @@
-"""Every place that turns untrusted bytes into values, with valid bytes for each and the refusal it has for others."""
+"""All decoders of untrusted bytes, each with valid input and with the error that it raises for invalid input."""
 
 import typing
 from dataclasses import dataclass, replace
@@ -77,7 +77,7 @@ MESSAGES = [
 
 @dataclass(frozen=True)
 class Case:
-    """One decoder: what it takes, what it refuses with, and the types it reads."""
+    """One decoder with its valid input, its errors and the types that it reads."""
 
     decode: typing.Callable[[bytes], object]
     valid: bytes
@@ -187,7 +187,7 @@ def payload_of(kind):
 
 
 def signed_by_somebody(kind):
-    """The signer may be anybody, so what is inside a good signature is as untrusted as the rest."""
+    """Decodes a payload with a valid signature. An adversary can sign too, so the payload is untrusted."""
     opener, _, covers = ENVELOPES[kind]
     return Case(lambda payload: opener(ME.sign(kind, payload)), payload_of(kind), covers=covers)
 
@@ -241,7 +241,7 @@ def read_response(data):
 
 
 def read_config(data):
-    """From a file, in the directory that a test has set as this function's."""
+    """Decodes from a file. A test sets the file's directory as an attribute of this function."""
     path = Path(read_config.directory) / "configuration.toml"
     path.write_bytes(data)
     return config.load(str(path))

@@ -1,8 +1,8 @@
-"""What a driver owes the machines it carries: the sans-IO contract from the host's side.
+"""Tests that every driver of state machines must pass.
 
-A driver is tried with scripted machines. Whoever implements the ``Driver`` protocol below subclasses ``DriverContract``
-in a test module and gives it a ``driver`` fixture. Everything that happens is written into one journal, by the machines
-themselves and by the driver's store and sink, so order can be told across them.
+To test an implementation of the ``Driver`` protocol, subclass ``DriverContract`` and give it a ``driver`` fixture. The
+tests use scripted state machines. These and the driver's store and sink write to one journal, which shows the order of
+all steps.
 """
 
 from collections.abc import Callable, Mapping
@@ -27,7 +27,7 @@ class StoreFailed(OSError):
 class Driver(Protocol):
     """A driver under test.
 
-    ``unit`` is a length of time, in seconds, long against what the driver needs to carry a message.
+    ``unit`` is a time in seconds, much longer than the driver needs to deliver a message.
     """
 
     unit: float
@@ -41,27 +41,27 @@ class Driver(Protocol):
         silent: tuple[str, ...] = (),
         broken_store: bool = False,
     ) -> Journal:
-        """Carries machines for ``until`` seconds and returns the journal.
+        """Runs state machines for ``until`` seconds and returns the journal.
 
-        Before a machine starts its ``addresses`` are set: name -> where it is reached, ``absent`` and ``silent`` ones
-        included. Nobody listens at an absent address; a silent one takes messages and never replies. The driver adds
-        ``("persisted" | "observed", name, fact)`` when a fact reaches its store or sink; a broken store raises
+        Before a state machine starts, its ``addresses`` map all names to addresses, including ``absent`` and ``silent``
+        ones. An absent address has no listener. A silent one accepts messages and never replies. The driver adds
+        ``("persisted" | "observed", name, event)`` when an event reaches its store or sink. A broken store raises
         ``StoreFailed`` instead.
         """
         ...
 
 
 class Scripted:
-    """A machine whose every step is in its script.
+    """A state machine that follows a script.
 
     Args:
-        journal: Where it writes what happens to it: (what, name, detail, now).
+        journal: List to which it appends each input: (kind, name, detail, now).
         name: Its name.
-        alarms: Moments at which it wants to be woken.
-        on: What it does: event (``start``, ``wake``, ``receive``, ``answered``, ``failed``) -> its effects; each list
+        alarms: Times of its timers.
+        on: Effects for each kind of input (``start``, ``wake``, ``receive``, ``answered``, ``failed``). Each list
             is used once.
-        hasten: At the first message an alarm is set to this moment.
-        send_id: Of its one request.
+        hasten: Time of a timer that the first message sets.
+        send_id: Id of its only request.
     """
 
     def __init__(self, journal, name, *, alarms=(), on=None, hasten=None):
@@ -117,7 +117,7 @@ class Scripted:
 
 
 def to(name, *, send_id=0, message=ASK, timeout=5.0):
-    """A send whose address is known once the machine runs."""
+    """A request whose address is looked up when the state machine runs."""
     return lambda machine: Send(send_id, machine.addresses[name], message, timeout)
 
 
@@ -126,18 +126,18 @@ def fact(kind, **fields) -> Event:
 
 
 def steps(journal, *names):
-    """The journal without times: (what, name), of these events."""
+    """Returns (kind, name) of the journal's entries of these kinds."""
     return [entry[:2] for entry in journal if not names or entry[0] in names]
 
 
 def index(journal, what, name):
-    """Where an event stands; it has to be there once."""
+    """Returns the position of an entry, which must occur exactly once."""
     (at,) = (i for i, entry in enumerate(journal) if entry[:2] == (what, name))
     return at
 
 
 class DriverContract:
-    """The suite."""
+    """Base class with the tests."""
 
     @pytest.fixture
     def driver(self) -> Driver:
@@ -155,7 +155,7 @@ class DriverContract:
         assert journal[index(journal, "answered", "ada")][2] == (41, REPLY)
         assert steps(journal, "receive", "answered", "failed") == [("receive", "ben"), ("answered", "ada")]
 
-    def test_a_machine_may_ask_itself(self, driver):
+    def test_a_state_machine_can_send_a_request_to_itself(self, driver):
         journal = driver.play(
             {"ada": lambda j: Scripted(j, "ada", alarms=[driver.unit], on={"wake": [to("ada")]})},
             until=4 * driver.unit,
@@ -178,7 +178,7 @@ class DriverContract:
         told = [entry for entry in journal if entry[0] in ("persisted", "observed")]
         assert [entry[2] for entry in told] == facts
 
-    def test_a_fact_is_persisted_before_the_send_behind_it_leaves(self, driver):
+    def test_an_event_is_stored_before_the_following_request_is_sent(self, driver):
         journal = driver.play(
             {
                 "ada": lambda j: Scripted(
@@ -190,7 +190,7 @@ class DriverContract:
         )
         assert index(journal, "persisted", "ada") < index(journal, "receive", "ben")
 
-    def test_a_fact_is_persisted_before_the_reply_leaves(self, driver):
+    def test_an_event_is_stored_before_the_reply_is_sent(self, driver):
         journal = driver.play(
             {
                 "ada": lambda j: Scripted(j, "ada", alarms=[driver.unit], on={"wake": [to("ben")]}),
@@ -201,7 +201,7 @@ class DriverContract:
         assert index(journal, "persisted", "ben") < index(journal, "answered", "ada")
 
     @pytest.mark.parametrize("broken", [True, False])
-    def test_nothing_behind_a_fact_that_cannot_be_persisted_leaves(self, driver, broken):
+    def test_nothing_is_sent_after_an_event_that_cannot_be_stored(self, driver, broken):
         journal = driver.play(
             {
                 "ada": lambda j: Scripted(
@@ -215,7 +215,7 @@ class DriverContract:
         assert steps(journal, "receive") == ([] if broken else [("receive", "ben")])
 
     @pytest.mark.parametrize("broken", [True, False])
-    def test_no_reply_leaves_when_its_fact_cannot_be_persisted(self, driver, broken):
+    def test_no_reply_is_sent_if_its_event_cannot_be_stored(self, driver, broken):
         journal = driver.play(
             {
                 "ada": lambda j: Scripted(j, "ada", alarms=[driver.unit], on={"wake": [to("ben")]}),
@@ -227,18 +227,18 @@ class DriverContract:
         assert steps(journal, "receive") == [("receive", "ben")]
         assert steps(journal, "answered") == ([] if broken else [("answered", "ada")])
 
-    def test_alarms_ring_when_due_and_in_order(self, driver):
+    def test_timers_fire_when_due_and_in_order(self, driver):
         due = [driver.unit, 2 * driver.unit, 3 * driver.unit]
         journal = driver.play({"ada": lambda j: Scripted(j, "ada", alarms=due)}, until=5 * driver.unit)
         wakes = [entry for entry in journal if entry[0] == "wake"]
         assert [at for entry in wakes for at in entry[2]] == due
         assert all(entry[3] >= max(entry[2]) for entry in wakes if entry[2])
 
-    def test_an_alarm_in_the_past_rings_at_once(self, driver):
+    def test_a_timer_in_the_past_fires_at_once(self, driver):
         journal = driver.play({"ada": lambda j: Scripted(j, "ada", alarms=[-1.0])}, until=2 * driver.unit)
         assert [entry[2] for entry in journal if entry[0] == "wake"] == [[-1.0]]
 
-    def test_an_alarm_that_a_message_brings_forward_rings_sooner(self, driver):
+    def test_a_timer_that_a_message_brings_forward_fires_sooner(self, driver):
         sooner = 3 * driver.unit
         journal = driver.play(
             {
@@ -249,7 +249,7 @@ class DriverContract:
         )
         assert [entry[2] for entry in journal if entry[:2] == ("wake", "ben")] == [[sooner]]
 
-    def test_without_an_alarm_nobody_is_woken(self, driver):
+    def test_a_state_machine_without_a_timer_is_not_woken(self, driver):
         journal = driver.play({"ada": lambda j: Scripted(j, "ada")}, until=3 * driver.unit)
         assert steps(journal) == [("start", "ada")]
 

@@ -1,4 +1,4 @@
-"""One study on each engine, in a form that can be compared."""
+"""Runs a local round on each engine and returns results that can be compared."""
 
 import numpy as np
 
@@ -11,7 +11,7 @@ from p2p_labeldp.protocol.roster import plan_for
 
 
 def on_arrays(study):
-    """The round on the population engine: transcript, and reports as (peer, cluster, label) by peer."""
+    """Returns the transcript of the population engine, and its reports as (peer, cluster, label), sorted by peer."""
     terms = study.terms
     clusters = Clustering.from_payload(terms.clustering).assign(study.features)
     plans = [plan_for(int(size), terms) for size in np.bincount(clusters)]
@@ -22,7 +22,7 @@ def on_arrays(study):
 
 
 def on_machines(study):
-    """The same on the virtual network; the features too are those that the learner got."""
+    """Returns transcript and reports of the virtual engine, and the features that the learner received."""
     played = virtual.play(study)
     reports = [(report.peer, report.cluster, report.label) for report in played.collected.reports]
     return facts.transcript(played.facts), reports, np.array([report.features for report in played.collected.reports])

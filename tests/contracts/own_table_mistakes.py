@@ -1,4 +1,4 @@
-"""What people get wrong about a table of their own, and the one sentence that each mistake gets, whichever command."""
+"""Mistakes that users make with their tables, and the error message that every command prints for each."""
 
 import random
 
@@ -39,7 +39,7 @@ MISTAKES = [
     (("--clusters", "0"), "--clusters: 0 given;"),
     (("--seed", "-1"), "--seed: -1 given; 0 to 2^64 - 1"),
 ]
-"""Arguments, and how the complaint begins."""
+"""Arguments, and the beginning of the error message."""
 
 
 def lines(rows=150, classes=("ill", "well"), seed=0):
@@ -57,7 +57,7 @@ def write(path, rows, header=HEADER):
 
 
 def write_all(directory):
-    """The tables that the mistakes are made with, and one without any."""
+    """Writes one correct table and the tables with mistakes."""
     rows = list(lines())
 
     def labelled(label):
@@ -74,7 +74,7 @@ def write_all(directory):
 
 
 def complaint(err):
-    """The one sentence; what stands before it are notes, and progress where the computer is slow."""
+    """Returns the error message, without the notes and progress lines before it."""
     said = err.splitlines()
     assert all(
         line.startswith(("note: ", "on this screen only", "reading the table: ", "finding clusters "))

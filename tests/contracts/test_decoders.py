@@ -1,6 +1,6 @@
-"""Whatever bytes come in, a decoder gives a value or its one kind of refusal, in memory that the input bounds.
+"""For any bytes, a decoder returns a value or raises its own error. The size of the input limits its memory.
 
-Every place that turns untrusted bytes into values stands in ``DECODERS``, and a test below finds those that don't.
+``DECODERS`` lists all decoders of untrusted bytes. Tests check that the list is complete.
 """
 
 import importlib
@@ -90,7 +90,7 @@ READS = re.compile(
 )
 
 
-# -- nothing is forgotten -------------------------------------------------------------------------------------------
+# -- the list is complete ---------------------------------------------------------------------------------------------
 
 
 def struct_types():
@@ -103,7 +103,7 @@ def struct_types():
     return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS
 
 
-def test_every_type_that_travels_has_a_decoder_tested_here():
+def test_every_type_that_is_sent_has_a_decoder_tested_here():
     covered = {kind for case in DECODERS.values() for kind in case.covers} | set(PARTS) | set(NOT_READ)
     assert struct_types() == covered
     assert set(typing.get_args(m.AnyMessage)) <= covered
@@ -115,7 +115,7 @@ def test_every_module_that_decodes_is_known_here():
     assert found == TESTED_HERE | set(READ_ELSEWHERE)
 
 
-# -- what comes in --------------------------------------------------------------------------------------------------
+# -- inputs -----------------------------------------------------------------------------------------------------------
 
 ODD = [
     None,
@@ -154,7 +154,7 @@ def with_other(value, path, other):
 
 
 def swapped(data, form, draw):
-    """One value inside becomes another type, or goes, or comes twice."""
+    """Changes the type of one nested value, removes it or repeats it."""
     if form == "bytes":
         return data
     loads, dumps = (
@@ -182,7 +182,7 @@ def swapped(data, form, draw):
 
 @st.composite
 def wrong(draw, case):
-    """The valid bytes, or those of another value, with something wrong; now and then unhurt."""
+    """Returns the valid bytes or those of another value, usually with a fault."""
     return draw(damaged(swapped(case.valid, case.form, draw) if draw(st.booleans()) else case.valid))
 
 
@@ -193,7 +193,7 @@ BOMBS += [b"\x91" * 200_000, b"\x81\xa1a" * 100_000, b"[" * 200_000, b'{"a":' * 
 
 
 def comes_to(case, data):
-    """A value, or the decoder's refusal; any other exception fails the test."""
+    """Decodes the bytes. Any exception except the decoder's own error fails the test."""
     try:
         return case.decode(data)
     except case.refusal as exc:
@@ -226,7 +226,7 @@ def test_damaged_bytes_are_a_value_or_a_refusal(name, data):
 
 
 @pytest.mark.parametrize("name", DECODERS)
-def test_lengths_that_lie_and_endless_nesting_are_refused_in_bounded_memory(name):
+def test_false_lengths_and_endless_nesting_are_refused_in_bounded_memory(name):
     case = DECODERS[name]
     comes_to(case, case.valid)  # what is imported or cached at the first call does not count
     for bomb in BOMBS:
@@ -239,8 +239,8 @@ def test_lengths_that_lie_and_endless_nesting_are_refused_in_bounded_memory(name
         assert peak < 4 << 20, (len(bomb), bomb[:8], peak)
 
 
-def test_a_decoder_that_lets_another_exception_out_is_found():
-    """The control: the same inputs against decoders without their boundary."""
+def test_a_decoder_that_raises_another_exception_is_detected():
+    """Control: the same inputs for decoders that do not convert exceptions."""
     bare = {
         "message": Case(msgspec.msgpack.Decoder(m.AnyMessage).decode, wire.encode(MESSAGES[0])),
         "fact": Case(msgspec.json.Decoder(facts.AnyFact).decode, facts.encode(FACT), ConfigurationError, form="json"),

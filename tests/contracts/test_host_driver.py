@@ -17,7 +17,7 @@ from p2p_labeldp.protocol.address import Address
 
 
 class HostDriver:
-    """One asyncio host a machine, all in one loop, on loopback."""
+    """Runs one host per state machine, all in one event loop, on loopback addresses."""
 
     unit = 0.25
 
@@ -31,10 +31,10 @@ class HostDriver:
 
     async def _play(self, journal, machines, until, absent, silent, broken_store):
         keys = {name: Keys(name.encode().ljust(32)) for name in (*machines, *absent, *silent)}
-        places = dict.fromkeys(absent, ("127.0.0.1", 1))  # nobody listens on port 1
+        places = dict.fromkeys(absent, ("127.0.0.1", 1))  # port 1 has no listener
         servers = []
         for name in silent:
-            servers.append(socket.create_server(("127.0.0.1", 0)))  # the kernel takes what comes; nobody reads it
+            servers.append(socket.create_server(("127.0.0.1", 0)))  # the kernel accepts data, which is never read
             places[name] = servers[-1].getsockname()
         loop = asyncio.get_running_loop()
         loop.set_exception_handler(lambda _loop, context: errors.append(context.get("exception")))
@@ -63,7 +63,7 @@ class HostDriver:
                 with contextlib.suppress(StoreFailed):
                     hosts[name].start(machine, elapsed=0.0)
             await asyncio.sleep(until)
-            # A busy machine is late: all that was to happen by then happens.
+            # A busy computer is late, so wait for everything that was due.
             await until_true(lambda: not any(host._tasks or _rings_by(host, until) for host in hosts.values()))
             for host in hosts.values():
                 await host.close()

@@ -1,4 +1,4 @@
-"""``network.virtual`` keeps the contract of a driver."""
+"""The virtual network keeps the contract of a driver."""
 
 import contextlib
 import random
@@ -12,7 +12,7 @@ from p2p_labeldp.protocol.effects import Persist
 
 
 class Silent:
-    """Takes messages and says nothing."""
+    """Accepts messages and never replies."""
 
     def __getattr__(self, _):
         return lambda *_: None
@@ -22,7 +22,7 @@ class Silent:
 
 
 class VirtualDriver:
-    """The virtual network, with its list of facts for a store."""
+    """The virtual network. Its list of events serves as the store."""
 
     unit = 1.0
 

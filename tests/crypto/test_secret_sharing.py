@@ -37,7 +37,7 @@ def test_any_set_of_enough_shares_gives_the_secret():
             assert join({x: shares[x - 1] for x in chosen}) == SECRET
 
 
-def test_the_extreme_secrets_return():
+def test_the_smallest_and_largest_secrets_are_recovered():
     for secret in (bytes(32), b"\xff" * 32):
         shares = split(secret, holders=3, threshold=2, randomness=RANDOM)
         assert join({1: shares[0], 3: shares[2]}) == secret

@@ -1,4 +1,4 @@
-"""A clustering is found from features alone, and everyone finds the same cluster for the same row."""
+"""A clustering depends only on features, and every party assigns a row to the same cluster."""
 
 import inspect
 import itertools
@@ -35,7 +35,7 @@ def test_permuting_labels_changes_nothing():
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_a_row_alone_gets_the_cluster_and_the_very_distances_it_has_among_others(seed):
+def test_a_row_has_the_same_cluster_and_distances_alone_and_among_others(seed):
     split = datasets.load("breast-cancer", seed=seed, test_share=0.2)
     fitted = clustering.fit(split.train_features, count=15, minimum_size=20, seed=seed)
     together = fitted.assign(split.train_features)
@@ -75,7 +75,7 @@ def test_the_smallest_is_merged_first_into_the_nearest_until_all_are_large_enoug
     assert sorted(np.bincount(positive)) == [8, 30, 30]
 
 
-def test_merging_ends_at_the_whole():
+def test_merging_stops_at_one_cluster():
     rows = blobs([5, 5, 5])
     assert clustering.fit(rows, count=3, minimum_size=15, seed=0).count == 1
 
@@ -91,7 +91,7 @@ def test_the_merge_order_is_the_documented_one():
     assert clustering._merge(centroids, np.array([0, 0, 9, 9]), 2).tolist() == [0, 0, 0, 1]
 
 
-def test_fewer_distinct_rows_than_clusters_warn_nobody():
+def test_fewer_distinct_rows_than_clusters_cause_no_warning():
     rows = np.repeat([[0.0, 1.0], [5.0, 2.0]], 10, axis=0)
     assert clustering.fit(rows, count=6, minimum_size=2, seed=0).count == 2
 
@@ -146,13 +146,13 @@ PAYLOAD = {"mean": [0.0], "scale": [1.0], "centroids": [[0.0], [1.0]], "cluster_
         {"more": 1},
     ],
 )
-def test_a_payload_that_is_none_is_refused(changes):
+def test_an_invalid_payload_is_refused(changes):
     assert Clustering.from_payload(PAYLOAD).count == 2
     with pytest.raises(ConfigurationError, match=r"^clustering: "):
         Clustering.from_payload({**PAYLOAD, **changes})
 
 
-def test_a_clustering_can_not_be_written_to():
+def test_a_clustering_is_read_only():
     fitted = Clustering.from_payload(PAYLOAD)
     with pytest.raises(ValueError, match="read-only"):
         fitted.mean[0] = 1

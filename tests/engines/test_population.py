@@ -142,7 +142,7 @@ def test_an_impossible_round_is_refused(changes, line):
     assert str(caught.value).startswith(line)
 
 
-# --- the law -------------------------------------------------------------------------------------------------------
+# -- the distribution -------------------------------------------------------------------------------------------------
 
 
 def test_the_frequency_of_flips_is_right_in_every_cluster():
@@ -285,7 +285,7 @@ def test_impossible_arguments_are_refused_before_the_first_block(changes, line):
     assert str(caught.value).startswith(line)
 
 
-# --- what it is for ------------------------------------------------------------------------------------------------
+# -- accuracy ---------------------------------------------------------------------------------------------------------
 
 
 def test_the_default_experiment_learns_within_four_points_of_the_model_without_privacy():

@@ -48,7 +48,7 @@ def test_the_same_seed_gives_the_same_trace_and_another_seed_another_one(study_o
     assert first == again != other
 
 
-def test_the_trace_depends_on_what_the_seed_does_not_say(study_of, hashes):
+def test_the_trace_depends_on_latency_and_gossip_period(study_of, hashes):
     virtual.play(study_of(seed=7))
     virtual.play(study_of(seed=7), latency=(0.002, 0.02))
     virtual.play(study_of(seed=7, gossip_period=1.1))
@@ -92,7 +92,7 @@ def test_all_peers_of_a_round_report(study_of):
     assert played.seconds == {"join": 16.0, "exchange": 8.0, "closing": 8.0, "report": 8.0}
 
 
-def test_a_flipped_label_is_not_among_the_facts_of_a_run(study_of):
+def test_a_flipped_label_is_not_among_the_events_of_a_run(study_of):
     played = virtual.play(study_of(seed=3, sizes=(10,)))
     assert not any(isinstance(fact, Flipped) for fact in played.facts)
     assert sum(isinstance(fact, Accepted) for fact in played.facts) == 10
@@ -270,7 +270,7 @@ def test_the_clock_stops_at_the_end_of_a_run():
     assert len(caller.heard) == 1
 
 
-# -- the law of the draw --------------------------------------------------------------------------------------------
+# -- the distribution of selected members -----------------------------------------------------------------------------
 
 
 def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(study_of):
@@ -296,6 +296,6 @@ def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(st
             observed = [counts[size][i] for i in range(size)]
             assert sum(observed) == 150 * size
             assert stats.chisquare(observed).pvalue > 1e-6 / 4
-    lopsided = [shifts[5][i] for i in range(5)]  # the control: had nobody drawn itself, the test would know
+    lopsided = [shifts[5][i] for i in range(5)]  # control: the test would fail if no peer selected itself
     lopsided[1], lopsided[0] = lopsided[0] + lopsided[1], 0
     assert stats.chisquare(lopsided).pvalue < 1e-6 / 4

@@ -1,4 +1,4 @@
-"""Clusters are suggested from features and sizes; labels cannot move it."""
+"""Suggested clusters depend on features and sizes, never on labels."""
 
 import inspect
 

@@ -26,5 +26,5 @@ def advice_for(strength):
 
 
 @pytest.mark.parametrize(("strength", "advised"), [(4, True), (0, False)])
-def test_uniform_rr_is_advised_only_if_features_tell_the_label(strength, advised):
+def test_uniform_rr_is_advised_only_if_features_predict_the_label(strength, advised):
     assert ("mechanism.kind=uniform_rr" in advice_for(strength)) == advised

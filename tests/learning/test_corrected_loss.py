@@ -59,7 +59,7 @@ def test_large_logits_do_not_overflow():
     assert np.isfinite(gradient).all()
 
 
-def test_the_minimum_is_where_the_gradient_is_nothing():
+def test_the_gradient_is_zero_at_the_minimum():
     features = RNG.normal(size=(200, 4))
     targets = soft_targets(RNG.integers(0, 3, 200), num_classes=3, distributions=np.full(3, 1 / 3), correction=0.8)
     loss = SoftLoss(features=features, targets=targets, l2=0.1)

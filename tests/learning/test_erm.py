@@ -57,7 +57,7 @@ def test_a_class_that_no_label_names_is_allowed():
 
 
 @pytest.mark.parametrize("num_classes", [2, 3])
-def test_soft_targets_of_labels_teach_what_the_labels_do(num_classes):
+def test_soft_targets_of_labels_give_the_same_model_as_the_labels(num_classes):
     """Without a correction, the two regressions differ only by the penalty on the intercept."""
     labels = SPLIT.train_labels + (num_classes - 2) * (SPLIT.train_features[:, 0] > 15)
     space = LabelSpace(classes=tuple("abc"[:num_classes]))

@@ -155,7 +155,7 @@ def test_an_audit_finds_nothing_above_two_over_sigma_and_something_above_one_ove
 
 
 def test_the_audit_sees_a_single_count_at_one_over_sigma():
-    """The same audit finds nothing above 1/sigma if only one count gets noise."""
+    """If only one count gets noise, the lower bound stays below 1/sigma."""
     trials, rng = 6_000, random.Random(7)
     built = mechanism(sigma="1", single_count=True)
     hits, misses = (counted(built, truth, trials, rng) for truth in (1, 0))
@@ -185,7 +185,7 @@ def test_an_absent_class_changes_neither_shape_nor_guarantee():
         assert released.labels.shape == (100,)
         assert released.distributions.min() >= 0.02
     told = built.release(few, clusters, count=6, rng=random.Random(1)).labels
-    assert set(told.tolist()) - set(few.tolist())  # classes that nobody has are told too
+    assert set(told.tolist()) - set(few.tolist())  # absent classes are released too
 
 
 def test_empty_clusters_and_clusters_of_one_work():
@@ -203,7 +203,7 @@ def test_with_little_noise_labels_follow_their_cluster():
     assert released.distributions[0] == pytest.approx([0.75, 0.25, 0, 0])
     # 5.1 standard deviations
     assert np.mean(released.labels == 0) == pytest.approx(0.75, abs=5.1 * math.sqrt(0.1875 / 20_000))
-    # redrawn, not kept: members tell of each other
+    # labels are redrawn from their cluster
     assert np.mean(released.labels[labels == 1] == 1) == pytest.approx(0.25, abs=5.1 * math.sqrt(0.1875 / 5000))
 
 

@@ -40,7 +40,7 @@ def test_draws_follow_the_stated_distribution(scale):
     expected = [trials * discrete_laplace.mass(k, scale) for k in range(-edge, edge + 1)]
     found = [seen[k] for k in range(-edge, edge + 1)]
     tail = trials - sum(expected)
-    # the p-value of the right law is uniform: below 1e-6 by chance with probability 1e-6
+    # for the right distribution, the p-value is below 1e-6 with probability 1e-6
     assert chisquare([*found, trials - sum(found)], [*expected, tail]).pvalue > 1e-6
 
 

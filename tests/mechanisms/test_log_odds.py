@@ -19,7 +19,7 @@ def test_events_occur_with_their_probability(log_probability):
 def test_an_event_of_probability_e_to_minus_100000_is_drawn_quickly():
     counted = _Counting(np.random.PCG64(2))
     assert not draw_rare_events(-1e5, 1000, counted).any()
-    assert counted.drawn < 3000  # about 1.6 draws a coin
+    assert counted.drawn < 3000  # about 1.6 draws per event
 
 
 def test_an_event_rarer_than_the_smallest_double_can_occur():
@@ -70,7 +70,7 @@ def test_log_expm1_keeps_its_digits_at_both_ends():
 
 
 @pytest.mark.parametrize("epsilon", [0.0, -1.0, 9e-7, 1.1e5, math.inf, math.nan, True])
-def test_levels_outside_the_tested_range_are_refused(epsilon):
+def test_epsilons_outside_the_tested_range_are_refused(epsilon):
     assert check_epsilon(1e-6) == 1e-6
     assert check_epsilon(100_000) == 1e5
     with pytest.raises(ConfigurationError, match=r"epsilon: .* given; at least 1e-06 and at most 100000 is possible"):
@@ -78,6 +78,6 @@ def test_levels_outside_the_tested_range_are_refused(epsilon):
 
 
 @pytest.mark.parametrize("epsilon", [1e-6, 1.0, 1e5])
-def test_calibration_aims_below_the_level(epsilon):
+def test_calibration_aims_below_epsilon(epsilon):
     assert 0 < just_below(epsilon) < epsilon
     assert just_below(epsilon) == pytest.approx(epsilon, rel=1e-7)

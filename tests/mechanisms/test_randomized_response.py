@@ -71,7 +71,7 @@ def test_local_epsilon_runs_from_infinity_to_zero():
     assert rr.local_epsilon(0.1, 3) == pytest.approx(math.log(18), rel=1e-15)
 
 
-def test_the_channel_says_output_given_input():
+def test_the_channel_has_the_probability_of_each_output_for_each_input():
     assert rr.channel(0.1, 3) == pytest.approx(np.array([[0.9, 0.05, 0.05], [0.05, 0.9, 0.05], [0.05, 0.05, 0.9]]))
     assert rr.channel(0.2).tolist() == [[0.8, 0.2], [0.2, 0.8]]
 

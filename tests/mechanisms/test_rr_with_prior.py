@@ -37,7 +37,7 @@ def test_the_choice_is_the_best_of_all_subsets(prior, epsilon):
 
 
 def test_the_number_of_labels_is_not_off_by_one():
-    # at eps = ln 2 and prior (.5, .3, .2): k = 1 tells .5, k = 2 tells 2/3 * .8 = .533, k = 3 tells 2/4
+    # eps = ln 2, prior (.5, .3, .2): the output is right with .5 for k = 1, 2/3 * .8 for k = 2, and 2/4 for k = 3
     assert RRWithPrior(num_classes=3, epsilon=math.log(2)).likely((0.3, 0.5, 0.2)).tolist() == [1, 0]
 
 

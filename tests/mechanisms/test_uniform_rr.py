@@ -42,7 +42,7 @@ def test_calibration_never_overshoots(num_classes, epsilon):
 
 @pytest.mark.parametrize("num_classes", [2, 3, 10, 100])
 @pytest.mark.parametrize("redraw_probability", [0.9, 0.5, 0.1])
-def test_epsilon_is_dp_accountings(num_classes, redraw_probability):
+def test_epsilon_equals_that_of_dp_accounting(num_classes, redraw_probability):
     from dp_accounting.pld import privacy_loss_distribution as pld
 
     interval = 1e-5
@@ -60,7 +60,7 @@ def test_epsilon_is_dp_accountings(num_classes, redraw_probability):
     (10, 0.5, 2.1972245773362196),
     (100, 0.3, 3.747821989747389),
 ])  # fmt: skip
-def test_epsilon_is_opendps(num_classes, keep, epsilon):
+def test_epsilon_equals_that_of_opendp(num_classes, keep, epsilon):
     """The numbers are from OpenDP 0.16, ``make_randomized_response``. If OpenDP is installed, it is called again."""
     lam = (1 - keep) * num_classes / (num_classes - 1)
     assert UniformRR(num_classes=num_classes, redraw_probability=lam).epsilon == pytest.approx(epsilon, rel=1e-12)
@@ -127,7 +127,7 @@ def test_uniform_rr_has_both_interfaces():
 
 
 @pytest.mark.parametrize("epsilon", [0, -1, 1e-7, 701, math.nan, math.inf, True])
-def test_impossible_levels_are_refused(epsilon):
+def test_impossible_epsilons_are_refused(epsilon):
     with pytest.raises(ConfigurationError, match=r"epsilon: .* at least 1e-06 and at most 700 is possible"):
         UniformRR.calibrated(num_classes=10, epsilon=epsilon)
 

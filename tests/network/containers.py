@@ -65,7 +65,7 @@ def settings(peers: int) -> list[str]:
     return [f"clusters.minimum_size={peers // 2}", "clusters.count=1", "mechanism.tolerated_loss=0.3", *phases]
 
 
-# -- a study -----------------------------------------------------------------------------------------------------------
+# -- a seeded round ---------------------------------------------------------------------------------------------------
 
 
 def study_round(*, peers: int, seed: int) -> int:
@@ -278,15 +278,15 @@ def on_disk(file: Path) -> list[Event]:
 
 
 def check(outcomes: Iterable[list[dict[str, str]]], found: Sequence[Event], learnt: Sequence[Event]) -> Counter[str]:
-    """The invariants of one round; returns how it ended for how many.
+    """Checks the invariants of one round, and returns the number of peers with each outcome.
 
     Args:
-        outcomes: What each peer said it ended with.
-        found: What the peers had on disk, after the exchange and in the end.
-        learnt: What the learner saw.
+        outcomes: Outcome that each peer printed.
+        found: State files of the peers, after the exchange and after the round.
+        learnt: Events of the learner.
 
     Raises:
-        AssertionError: One does not hold.
+        AssertionError: An invariant is violated.
     """
     ends = []
     for said in outcomes:

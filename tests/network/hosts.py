@@ -38,13 +38,13 @@ def why_not():
 
 
 class Hosts:
-    """So many hosts; a context manager.
+    """Context manager that creates hosts and removes them.
 
     Args:
-        count: How many.
+        count: Number of hosts.
         delay: Seconds that a frame takes one way; with 0 and no loss they are on a plain bridge.
         loss: Share of frames that get lost.
-        seed: Of the frames that get lost.
+        seed: Seed that decides which frames get lost.
     """
 
     def __init__(self, count, *, delay=0.0, loss=0.0, seed=0):
@@ -114,7 +114,9 @@ class Hosts:
         return subprocess.run(added, capture_output=True, check=False).returncode == 0
 
     def _start_wire(self, middle):
-        for i in range(self.count):  # else a host leaves checksums and segments to a network card that is not there
+        for i in range(
+            self.count
+        ):  # Otherwise a host leaves checksums and segmentation to a network card, and there is none.
             subprocess.run(self.command(i, __file__, "eth0"), check=True)
         wire = Path(__file__).with_name("lossy_wire.py")
         ports = [f"port{i}" for i in range(self.count)]

@@ -47,7 +47,7 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import AnsweredWith
 from p2p_labeldp.randomness import Secret
 
-PEERS, LEARNER = 7, 7  # the learner's place among the parties
+PEERS, LEARNER = 7, 7  # the learner's index among the parties
 DEADLINES = Deadlines(join=6.0, exchange=12.0, closing=15.0, report=18.0)
 PATIENCE_SECONDS = 8.0  # after the last deadline
 KILLS_A_ROUND = 6
@@ -91,10 +91,10 @@ class Round:
     """One round in its own directory.
 
     Args:
-        directory: Where keys, states and records are.
+        directory: Folder for keys, state files and records.
         kills: The plan.
-        forgetful: Names of kinds of facts that are not written, though the party believes they are: the control.
-        pace: How much longer than usual the phases are, on a machine that is busy.
+        forgetful: Classes of events that are silently not stored, as a control.
+        pace: Factor for the lengths of the phases, for a busy computer.
         early: Whether phases end when all peers are done.
     """
 
@@ -108,11 +108,11 @@ class Round:
         self._at_instants = sorted((k for k in kills if k.at is not None), key=lambda k: k.at or 0.0)
         self._running: dict[int, int] = {}  # pid -> party
         self._starts: list[tuple[float, int]] = []
-        self._told_to_end: dict[int, float] = {}  # pid -> when to tell it again
+        self._told_to_end: dict[int, float] = {}  # pid -> time of the next signal
         self._ended: set[int] = set()
         self._began = 0.0
         self._lives: Counter[int] = Counter()  # of each party
-        self._pending: dict[int, Kill] = {}  # party -> the death at a fact that its current life is to die
+        self._pending: dict[int, Kill] = {}  # party -> the kill at an event that is planned for its current process
         self.outcome = Outcome()
         names = [str(directory / f"{i}.key") for i in range(PEERS + 1)]
         for i, name in enumerate(names):
@@ -196,7 +196,7 @@ class Round:
     # -- in a child -------------------------------------------------------------------------------------------------
 
     def _live(self, party: int) -> int:
-        signal.signal(signal.SIGTERM, signal.SIG_IGN)  # until the command has its own handler; told again each second
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)  # until the command has a handler; the signal repeats each second
         for number, name in ((1, "out"), (2, "err")):
             os.dup2(os.open(self._directory / f"{party}.{name}", os.O_CREAT | os.O_APPEND | os.O_WRONLY), number)
         journal = os.open(self._directory / f"{party}.facts", os.O_CREAT | os.O_APPEND | os.O_WRONLY)
@@ -295,9 +295,7 @@ class Round:
             if len({asked[i : i + 32] for i in range(0, len(asked), 32)}) > 1:
                 found.append(f"an ask of party {party} left for a second mate")
             said = (self._directory / f"{party}.out").read_text().splitlines()
-            if (
-                len(set(said)) != 1 or len(said) > self._lives[party]
-            ):  # killed when it had told, it tells the same again
+            if len(set(said)) != 1 or len(said) > self._lives[party]:  # a restarted party can print its outcome again
                 found.append(f"party {party} told {len(said)} outcomes")
                 continue
             told = json.loads(said[0])
@@ -347,9 +345,9 @@ def main() -> int:
     parser.add_argument("--kills", type=int, default=200)
     parser.add_argument("--pace", type=float, default=1.0, help="How much longer the phases are.")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--forget", action="append", default=[], metavar="KIND", help="Facts that are not written.")
+    parser.add_argument("--forget", action="append", default=[], metavar="KIND", help="Events that are not stored.")
     parser.add_argument(
-        "--kill", action="append", default=[], metavar="PARTY:N[:KIND]", help="One round; dies at its n-th fact."
+        "--kill", action="append", default=[], metavar="PARTY:N[:KIND]", help="One round; kills at event N."
     )
     parser.add_argument("--json", action="store_true", help="Print the summary as one JSON object.")
     parser.add_argument("--early-endings", action="store_true", help="End each phase when all peers are done.")

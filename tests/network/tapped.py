@@ -86,7 +86,7 @@ class Tap:
         self._files[pid].write(len(record).to_bytes(4, "big") + record)
 
     def passed(self, one, way, data):
-        if data and one.family == socket.AF_INET:  # else the event loop wakes itself
+        if data and one.family == socket.AF_INET:  # other sockets only wake the event loop
             since = self._connections.setdefault(one, time.monotonic())
             self.note("socket", since, one.getsockname(), one.getpeername(), way, bytes(data))
 
@@ -120,10 +120,10 @@ def main():
     started = importlib.import_module(f"p2p_labeldp.{module}")
     tap = Tap(Path(directory))
     SABOTAGES[name]()
-    loops.busy = asyncio.new_event_loop  # the other one makes its system calls in C, past the tap
+    loops.busy = asyncio.new_event_loop  # uvloop makes its system calls in C, unrecorded
     if module.endswith("zygote"):
         warm_up = started.warm_up
-        started.warm_up = lambda: (warm_up(), tap.install())  # what it says to itself before any fork is no round
+        started.warm_up = lambda: (warm_up(), tap.install())  # the warm-up before the forks is not part of the round
     else:
         tap.install()
         keys = started.Keys

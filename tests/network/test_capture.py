@@ -68,7 +68,7 @@ class Capture:
     study: object
     played: object
     connections: dict  # (here, there) -> those of the process that has the address `here`, the earliest first
-    pipes: list  # what the peers told the launcher
+    pipes: list  # events that the peers sent to the launcher
     secrets: list  # of the learner: its own and the round's
 
     def __post_init__(self):
@@ -117,7 +117,7 @@ def decoded(body):
         return None  # a refusal in words
 
 
-TAP = threading.local()  # directory and sabotage of the round that a thread plays
+TAP = threading.local()  # directory and sabotage of the round that a thread runs
 
 
 class Tapped(subprocess.Popen):
@@ -237,21 +237,21 @@ def told(capture, labels):
     return {fact.peer: int(labels[fact.mate]) for fact in capture.played.facts if isinstance(fact, Asked)}
 
 
-# -- what holds -----------------------------------------------------------------------------------------------------
+# -- rounds with all defences -----------------------------------------------------------------------------------------
 
 
-def test_the_capture_is_whole(captures):
-    """Both ends of each connection recorded the same bytes, and there is a message for each event about one."""
+def test_the_capture_is_complete(captures):
+    """Sender and receiver recorded the same bytes, and each event about a message has its message."""
     for capture in captures.values():
         for (here, there), several in capture.connections.items():
-            for this in several:  # what came in left at the other end; who ends with a question unread is no other end
+            for this in several:  # the other end sent all bytes that this end received
                 others = capture.connections.get((there, here), ())
                 assert this.into == b"" or any(other.out.startswith(this.into) for other in others)
         seen = Counter()
         for message in capture.messages():
             asked, replied = decoded(message.asked), decoded(message.replied)
             for body, content in ((message.asked, asked), (message.replied, replied)):
-                assert content is None or wire.encode(content) == body  # nothing rides along
+                assert content is None or wire.encode(content) == body  # no additional bytes
             names = capture.name_of(message.sender), message.receiver.hex()[:SHORT_ID], type(asked).__name__
             seen[(*names, len(message.asked), len(message.replied))] += 1
         told = Counter(
@@ -292,7 +292,7 @@ def test_all_sealed_labels_and_all_reports_have_the_same_length(captures):
         assert len({len(sent.sealed) for _, sent in capture.reports()}) == 1
 
 
-# -- and what the search is worth -----------------------------------------------------------------------------------
+# -- controls ---------------------------------------------------------------------------------------------------------
 
 
 def test_without_sealing_the_same_search_finds_every_flipped_label(captures):

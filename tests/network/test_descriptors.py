@@ -52,13 +52,13 @@ async def complaints(server, place):
         with few_descriptors(4):
             await until(lambda: heard)
         known = len(heard)
-        await until(lambda: len(server._connections) == WAITING)  # in the end everybody is taken up
+        await until(lambda: len(server._connections) == WAITING)  # finally all connections are accepted
     return known, heard[0]
 
 
 @pytest.mark.parametrize("at_once", [http.server.ACCEPTED_AT_ONCE, http.server.BACKLOG])
 async def test_without_file_descriptors_a_server_logs_only_a_few_errors_per_attempt(monkeypatch, at_once):
-    """Which the control shows: it is flooded where that is as many as may wait."""
+    """Control: a server that accepts its whole backlog at once logs about one error for each place in it."""
     monkeypatch.setattr(http.server, "ACCEPTED_AT_ONCE", at_once)
     monkeypatch.setattr(asyncio.constants, "ACCEPT_RETRY_DELAY", 0.01)
     async with listening() as (server, ben):
@@ -68,7 +68,7 @@ async def test_without_file_descriptors_a_server_logs_only_a_few_errors_per_atte
         assert await ask(ben) == (200, b"noitseuq")
 
 
-async def test_as_many_can_wait_to_be_accepted_as_before():
+async def test_the_backlog_keeps_its_full_length():
     async with listening() as (server, _):
         assert [room_of(listener) for listener in server._listener.sockets] == [
             min(http.server.BACKLOG, kernels_most())

@@ -82,7 +82,7 @@ FAULTS = {
 
 
 async def spoilt(directory, monkeypatch, fault):
-    """A round in which every box comes with this fault; its ends and facts, and how often anybody went elsewhere."""
+    """Runs a round in which every answer has this fault. Returns outcomes, events and the followed redirects."""
     visits, answer = [], HttpServer._answer
 
     async def visited(_, writer):

@@ -201,5 +201,5 @@ async def test_after_a_failed_timer_handler_the_next_timer_still_ends_the_round(
     async with HttpClient() as client:
         host = Host(key=SERVER, client=client, sink=print)
         host.start(Breaking(), elapsed=0.0)
-        await asyncio.wait_for(host.finished(), 60.0)  # the control is this bound: it was never over
+        await asyncio.wait_for(host.finished(), 60.0)  # without the second timer, the round would never end
     assert told == [ZeroDivisionError]

@@ -1,4 +1,4 @@
-"""A slow, an endless and a 100 MB request neither increase a server's memory nor keep other clients out.
+"""A server keeps its memory and serves other clients during a slow, an endless or a 100 MB request.
 
 The server runs in its own process, and the kernel reports its memory. In each control, the same request succeeds
 without the limit. No test asserts a duration.
@@ -33,9 +33,9 @@ async def main():
 asyncio.run(main())
 """
 MEGABYTE = 1 << 20
-QUIET = 8 * MEGABYTE + 4 * MEGABYTE  # bodies under way, by MAX_BUFFERED_BYTES, and what an allocator keeps
+QUIET = 8 * MEGABYTE + 4 * MEGABYTE  # unfinished bodies (MAX_BUFFERED_BYTES) plus the allocator's reserve
 HUGE = 100 * MEGABYTE
-PATIENCE = 300.0  # seconds for what has to come
+PATIENCE = 300.0  # seconds until an expected result counts as missing
 UNBOUNDED = "server.MAX_BUFFERED_BYTES = 1 << 40"
 OPEN_DOORS = "max_body_bytes=1 << 30"
 
@@ -56,7 +56,7 @@ class Served:
     async def __aenter__(self):
         port = await asyncio.to_thread(self._process.stdout.readline)
         self.place = Place(BEN.peer_id, "127.0.0.1", int(port))
-        assert await self.serves()  # warm: what a first request imports and keeps is not counted
+        assert await self.serves()  # the memory for the imports of a first request is not counted
         self._before = self.resident()
         return self
 

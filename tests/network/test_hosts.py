@@ -1,4 +1,4 @@
-"""The same round on several hosts: network namespaces with latency and packet loss."""
+"""A round on several hosts: network namespaces with latency and packet loss."""
 
 import os
 import signal

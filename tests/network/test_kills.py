@@ -1,6 +1,6 @@
 """After ``kill -9`` of real peers and a real learner, nothing happens twice and no accepted report is lost.
 
-These are two rounds of ``tests/network/killing.py``, which can kill hundreds of processes when it is started by hand.
+The tests run a few rounds of ``tests/network/killing.py``. ``make soak`` runs it with hundreds of kills.
 """
 
 import json

@@ -61,7 +61,7 @@ def terms(**changes):
         "flip_probability": None,
         "tolerated_loss": 0.05,
         "minimum_size": 3,
-        # A hundredth of it is work: what is left is for a machine that is busy, or collects its garbage.
+        # The work takes a hundredth of this time. The rest is a reserve for a busy computer and for garbage collection.
         "deadlines": Deadlines(join=4.0, exchange=7.0, closing=10.0, report=11.0),
         "gossip_period": 0.2,
         "study": False,
@@ -159,7 +159,7 @@ async def test_a_label_is_released_once_and_a_peer_without_its_ledger_repeats_th
     ends, facts, _ = await play(tmp_path)
     assert ends == [REPORTED] * 3
     told = told_by(tmp_path)
-    assert len(told) == 3  # also by those whom nobody asked
+    assert len(told) == 3  # also by peers that got no label request
     assert not [fact for fact in facts if isinstance(fact, Flipped)]
 
     again, facts, nothing = await play(tmp_path)  # the next round of the same learner
@@ -172,7 +172,7 @@ async def test_a_label_is_released_once_and_a_peer_without_its_ledger_repeats_th
     wipe(tmp_path)
     anew, _, _ = await play(tmp_path, new_state=True)  # the control: the ledger switched off
     assert anew == [REPORTED] * 3
-    assert told_by(tmp_path) == told  # the coins are the secret's
+    assert told_by(tmp_path) == told  # the random choices derive from the secret
 
 
 @pytest.mark.parametrize("label", [0, 1])
@@ -306,7 +306,7 @@ async def test_the_learner_process_has_no_round_key_after_the_round(tmp_path, mo
         return open_report(*arguments, **options)
 
     monkeypatch.setattr(reports, "open_report", opening)
-    gc.freeze()  # whatever was there before is none: a search through all of it takes longer than the round
+    gc.freeze()  # skips older objects: searching them would take longer than the round
     try:
         ends, _, collected = await play(tmp_path)
         after = rings()
@@ -341,7 +341,7 @@ async def test_a_restarted_peer_waits_for_its_learner_only_until_the_end_of_its_
         heard = []
         async with asyncio.timeout(60):
             await run_peers([party], heard.append)
-        after = party.patience(time.time(), usual=600.0)  # it is through with that round
+        after = party.patience(time.time(), usual=600.0)  # the peer has ended that round
     assert [(fact.outcome, fact.reason) for fact in heard if isinstance(fact, Ended)] == [
         (Outcome.FAILED, Reason.CRASHED)
     ]

@@ -1,6 +1,6 @@
-"""Real processes on real sockets: the same round as on the other engines, and nothing left of it afterwards.
+"""Real processes on real sockets give the same round as the other engines, and none outlasts its launcher.
 
-Phases here are short, since the rounds are small; a round takes about fifteen seconds, of which its peers sleep most.
+The rounds are small, and their phases end when all members are done.
 """
 
 import collections
@@ -41,12 +41,12 @@ EARLY = {
 }
 SEEDS = range(20)
 CLASSES = (2, 2, 2, 3, 10)
-AT_ONCE = 4  # rounds that share the machine: also the test that several runs live side by side
+AT_ONCE = 4  # simultaneous rounds, which also tests that runs can share a computer
 
 
 @pytest.fixture(scope="module")
 def rounds(study_of):
-    """Twenty rounds of 26 peers, each peer a process, of 2, 3 or 10 classes: seed -> (study, played)."""
+    """Runs twenty rounds of 26 peer processes with 2, 3 or 10 classes. Maps each seed to its round and result."""
 
     def play(seed):
         terms = {"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}
@@ -58,7 +58,7 @@ def rounds(study_of):
         return dict(pool.map(play, SEEDS))
 
 
-def test_three_engines_play_the_same_round(rounds):
+def test_three_engines_give_the_same_round(rounds):
     for study, played in rounds.values():
         transcript, reports = on_arrays(study)
         assert facts.transcript(played.facts) == transcript
@@ -80,9 +80,9 @@ def test_another_seed_gives_another_transcript(rounds):
 
 
 def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(rounds):
-    """Of 520 draws by real peers: the rank of the mate among the cluster's members, and picks of oneself against 1/s.
+    """Tests 520 selections of real peers: the rank of the selected member, and self-selections against 1/s.
 
-    A healthy engine fails either with probability below 1e-6 (chi-square tail; the counts per cell exceed 40).
+    A correct engine fails either test with probability below 1e-6 (chi-square tail; the counts per cell exceed 40).
     """
     ranks, selves, expected_selves = {size: collections.Counter() for size in SIZES}, 0, 0.0
     for study, played in rounds.values():
@@ -137,7 +137,7 @@ LOOK_SECONDS = 0.05
 
 
 def wait_for(condition, *, seconds):
-    """As many looks as fit into the time on a machine that nobody else uses: on a busy one each takes longer."""
+    """Waits for a condition. Counts attempts instead of time, so that a busy computer gets longer."""
     for _ in range(round(seconds / LOOK_SECONDS)):
         if condition():
             return
@@ -163,7 +163,7 @@ MARK = b"\x3f\xe0MARK"  # the first six bytes of a number near 1/2; the last two
 
 
 def marked(study):
-    """The study with each peer's second feature marked by its ordinal."""
+    """Returns the round in which each peer's second feature contains its ordinal."""
     features = study.features.copy()
     features[:, 1] = [struct.unpack(">d", MARK + i.to_bytes(2, "big"))[0] for i in range(len(study))]
     return dataclasses.replace(study, features=features)
@@ -171,7 +171,7 @@ def marked(study):
 
 @contextlib.contextmanager
 def held_still(pids):
-    """They stand where they are: a round that went on would be over before a busy machine has looked at all of it."""
+    """Suspends the processes. Otherwise the round could end before a busy computer has read their memory."""
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
     try:
@@ -182,7 +182,7 @@ def held_still(pids):
 
 
 def holds(pid):
-    """Whose marked features stand in the memory of a process, as MessagePack writes them or as the machine does."""
+    """Returns the peers whose marked features are in the memory of a process, in MessagePack's or native byte order."""
     found = set()
     regions = re.findall(r"^([0-9a-f]+)-([0-9a-f]+) rw", Path(f"/proc/{pid}/maps").read_text(), re.M)
     with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
@@ -197,8 +197,8 @@ def holds(pid):
     return {int.from_bytes(ordinal, "big") for ordinal in found}
 
 
-def test_a_peer_process_holds_its_own_example_and_nobody_elses(study_of):
-    """Looked for in the memory of the running processes; freed memory that was not overwritten is memory too."""
+def test_a_peer_process_holds_only_its_own_example(study_of):
+    """Searches the memory of the running processes, including freed memory that was not overwritten."""
     study = marked(study_of(seed=1, sizes=SIZES, **EARLY))
     seen = {}
     joined = []
@@ -277,9 +277,9 @@ for _ in range(2):
 
 
 def test_forked_processes_draw_different_ephemeral_keys():
-    """Boxes of two children of one warmed-up parent, of the same content for the same key, differ.
+    """Two forks of one warmed-up process seal the same content for the same key, and the results differ.
 
-    In a process of its own: the one that runs tests may have threads by now, and would fork into a deadlock.
+    This uses another process, because the one that runs the tests can have threads, and forking it could deadlock.
     """
     said = subprocess.run([sys.executable, "-c", WARM_FORKS], capture_output=True, text=True, check=True).stdout
     boxes = [bytes.fromhex(line) for line in said.splitlines()]

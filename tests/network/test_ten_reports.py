@@ -85,7 +85,7 @@ async def test_2_a_restarted_peer_with_its_old_key_is_served_and_a_replay_is_ref
     async with listening(lambda sender, body: heard.append(sender) or b"ok") as (_, ben):
         data, _ = request(ben)
         assert parsed(await send(ben, data)).status == 200
-        for _ in range(2):  # two lives: a client each, with the same key
+        for _ in range(2):  # two clients with the same key, as before and after a restart
             async with client() as life:
                 assert await life.post(ADA, ben, b"question", timeout=60) == b"ok"
         assert parsed(await send(ben, data)).status == 409
@@ -119,7 +119,7 @@ async def test_3_a_clock_1_or_6_seconds_off_works_and_one_600_off_ends_as_clock_
     assert ends == [expected] * 3
 
 
-# -- 4: more than a cache's worth -----------------------------------------------------------------------------------
+# -- 4: more messages than the cache holds ----------------------------------------------------------------------------
 
 
 async def test_4_a_message_is_processed_once_even_after_more_messages_than_the_cache_holds():
@@ -144,7 +144,7 @@ def test_5_after_a_lost_answer_a_repeated_label_request_gets_the_same_bytes(stud
             given[sender].append(reply)
             if sender not in lost:
                 lost.add(sender)
-                return Refusal("lost", retry=True)  # what the asker makes of a connection that broke
+                return Refusal("lost", retry=True)  # a broken connection, as the requesting peer sees it
         return reply
 
     scene = Scene(study_of(seed=5, sizes=(12,)), tamper=tamper).play()
@@ -155,7 +155,7 @@ def test_5_after_a_lost_answer_a_repeated_label_request_gets_the_same_bytes(stud
     assert set(scene.ends().values()) == {REPORTED}
 
 
-# -- 6: a mate that is stopped, not killed --------------------------------------------------------------------------
+# -- 6: a suspended member --------------------------------------------------------------------------------------------
 
 
 @pytest.mark.processes
@@ -233,7 +233,7 @@ async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descri
             resource.setrlimit(resource.RLIMIT_NOFILE, (used + 60, hard))
 
             async def post(i):
-                with contextlib.suppress(Exception):  # nobody signs here: every answer counts as none
+                with contextlib.suppress(Exception):  # the responses are unsigned, so none is accepted
                     await c.post(ADA, Place(BEN.peer_id, f"127.2.{i // 250}.{i % 250 + 1}", port), b"", timeout=300)
 
             await asyncio.gather(*(post(i) for i in range(10_000)))
@@ -241,7 +241,7 @@ async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descri
         resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
         server.close()
         await server.wait_closed()
-    assert len(hits) == 10_000  # none failed for want of a descriptor
+    assert len(hits) == 10_000  # no request lacked a descriptor
 
 
 # -- 9: the launcher is killed --------------------------------------------------------------------------------------
@@ -262,7 +262,7 @@ def test_9_two_seconds_after_the_launcher_is_killed_no_peer_runs_and_a_new_start
             run.wait()
 
 
-# -- 10: SIGTERM with somebody listening ----------------------------------------------------------------------------
+# -- 10: SIGTERM while a viewer is connected --------------------------------------------------------------------------
 
 
 @pytest.mark.processes
@@ -301,7 +301,7 @@ def test_10_sigterm_ends_a_learner_within_three_seconds_and_its_results_are_save
         learner.kill()
         learner.communicate()
     assert learner.returncode == 0
-    # What it waits for, and its work, most of it training: on a busy machine the clock would tell of the others.
+    # Checks timeouts and CPU time, which is mostly training. Elapsed time would depend on the computer's load.
     longest = max(FINISH_SECONDS, FAREWELL_SECONDS)  # a peer's, a learner's
     assert SHUTDOWN_SECONDS + OPERATORS_SECONDS + longest <= 2.5
     assert used.ru_utime + used.ru_stime - before < 2.0

@@ -22,7 +22,7 @@ from protocol.little_round import keys
 
 OPAQUE = (Keys, types.ModuleType)
 MOMENTS = 1.0, 10.0, 18.0, 20.0, 22.0, 25.0, 33.0, 36.0, 41.0  # of a round of 16, 24, 32 and 40 s
-MESSAGE_SENDERS = st.integers(1, 9)  # five members, and strangers
+MESSAGE_SENDERS = st.integers(1, 9)  # five members, and peers outside the roster
 
 
 def snapshot(value, known=None):
@@ -190,5 +190,5 @@ class AnyInput(RuleBasedStateMachine):
 
     @rule(sure=st.integers(0, 19))
     def is_closed(self, sure):
-        if sure == 0:  # else no round would come far
+        if sure == 0:  # otherwise most rounds would end early
             self.step(lambda: self.machine.close(self.now))

@@ -1,4 +1,4 @@
-"""A run of a few peers, small enough to think through: real keys, three parameters, virtual time."""
+"""A small run of private updates: a few peers, real keys, three parameters, virtual time."""
 
 import random
 
@@ -96,7 +96,7 @@ def opening_of(number=0, parameters=(0.0, 0.0, 0.0), of=MANIFEST):
 
 
 def box_in(contribution, ordinal=0, of=MANIFEST):
-    """(ordinal, update or None) in what a peer sent."""
+    """Returns (ordinal, update or None) of a peer's contribution."""
     return federation.open_contribution(
         contribution.sealed,
         peer_id=keys(ordinal).peer_id,
@@ -107,7 +107,7 @@ def box_in(contribution, ordinal=0, of=MANIFEST):
 
 
 def contribution(update, ordinal, round_id, of=MANIFEST):
-    """A box that a peer could have made."""
+    """Returns a valid sealed contribution."""
     box = federation.seal_contribution(
         update, ordinal=ordinal, dimension=of.dimension, run_key=of.run_key, round_id=round_id, keys=keys(ordinal)
     )
@@ -119,7 +119,7 @@ def facts_of(effects, kind):
 
 
 class Disk:
-    """Keeps facts; kills its machine at the ``dies_at``-th, before or after that is on it."""
+    """Stores events, and crashes its party just before or after event number ``dies_at`` is stored."""
 
     def __init__(self, dies_at=None, *, written=True):
         self.facts, self.dies_at, self.written = [], dies_at, written
@@ -140,18 +140,18 @@ def network():
 
 
 def play(of=MANIFEST, *, peers=None, until=200.0, disk=None, averaging=averager, hurt=None):
-    """A whole run. Who is killed by its disk comes back within a second, with what is on it.
+    """Runs all rounds. A party that its disk crashes restarts within a second, with its stored events.
 
     Args:
         of: The manifest.
-        peers: Those of the population unless given.
+        peers: The peers; by default the whole population.
         until: Virtual seconds.
-        disk: The learner's.
+        disk: Disk of the learner.
         averaging: Makes the learner.
         hurt: A peer's ordinal and its disk.
 
     Returns:
-        The lives of the learner, and the network.
+        The learner's state machine of each start, and the network.
     """
     net, where = network(), Address(LEARNER.peer_id, "learner", 1)
     disk = disk or Disk()

@@ -53,16 +53,16 @@ class Taped(VirtualNetwork):
 
 
 class Lives:
-    """One round of a study.
+    """One local round, in which a party can crash and restart.
 
     Args:
         study: As for ``virtual.play``.
-        kill: Which of all facts persisted in the round, counted from 0, kills its party.
-        before: Whether the party dies before the fact is on disk, or right after, before the effect behind it.
+        kill: Index of the stored event that crashes its party, among all stored events of the round.
+        before: Whether the party crashes before the event is stored. Otherwise it crashes before the next effect.
         away: Seconds until it is started again; None for never.
-        moved: Whether it comes back with another address, and a clock that was set back.
-        loses: Kinds of facts that no restart finds again: the defence switched off.
-        fresh_coins: Whether each life has coins of its own, so that nothing but the disk repeats a draw or a flip.
+        moved: Whether it restarts with another address, and a clock that was set back.
+        loses: Classes of events that a restart does not find. This switches the defence off.
+        fresh_coins: Whether each start has new randomness, so that only stored events repeat a selection or a flip.
     """
 
     def __init__(self, study, *, kill=None, before=False, away=0.3, moved=False, loses=(), fresh_coins=False):
@@ -144,7 +144,7 @@ class Lives:
             raise Killed
 
     def play(self):
-        self.network.run(self.study.terms.deadlines.report + GRACE_SECONDS + 60)  # for who comes back late
+        self.network.run(self.study.terms.deadlines.report + GRACE_SECONDS + 60)  # time for parties that restart late
         return self
 
     # -- what happened ----------------------------------------------------------------------------------------------

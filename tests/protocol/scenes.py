@@ -46,20 +46,20 @@ class Watched:
 
 
 class Scene:
-    """A study's peers on a network of their own.
+    """The peers and the learner of a local round on their own virtual network.
 
     Args:
         study: As for ``virtual.play``.
-        deaf: Ordinal -> function of ``now``: whether that peer ignores asks, like a process that is stopped.
+        deaf: Ordinal -> function of ``now``: whether that peer ignores label requests, like a suspended process.
         joins: Ordinal -> seconds after the opening; within the first second if not given.
-        tamper: Function of the machine that replied, message, sender and reply: what arrives instead of the reply.
-        nonce: Another one makes another round of the same study.
-        own: Function of ordinal and party: what that peer brings instead.
-        made: Function of ordinal and machine, called before it starts: what is done to a peer that does not play fair.
-            It may return another machine that takes its place.
+        tamper: Function of the replying state machine, message, sender and reply. Returns the reply that arrives.
+        nonce: Distinguishes rounds with the same peers and parameters.
+        own: Function of ordinal and peer setup. Returns the setup that the peer uses.
+        made: Function of ordinal and state machine, called before the start to make a peer malicious.
+            It can return another state machine as a replacement.
         ring: Makes the key rings; ``Keys`` makes real ones.
-        impostor: Signs what the learner signs, if it is not the learner that everybody expects.
-        forge: Function of the signed manifest: what the learner hands out instead.
+        impostor: Keys that sign in place of the learner that the peers expect.
+        forge: Function of the signed manifest. Returns the manifest that the learner sends.
     """
 
     def __init__(
@@ -80,7 +80,7 @@ class Scene:
         self.tamper = tamper
         self.study = study
         self.traffic = []  # (when, sender, receiver, message, reply)
-        self.sends = []  # (sender, effect), heard or not
+        self.sends = []  # (sender, effect), delivered or not
         self.unheard = 0
         self.deaf = deaf or {}
         self.network = VirtualNetwork(rng=random.Random(study.seed))
@@ -91,7 +91,7 @@ class Scene:
         envelope = forge(signed)
         try:
             opened = manifests.open_manifest(envelope, keys=learner_keys, learner=signing_keys.peer_id)
-        except ProtocolError:  # a forgery; who hands it out goes on as if nothing were wrong
+        except ProtocolError:  # a forged manifest; the malicious learner continues
             opened = manifests.open_manifest(signed, keys=learner_keys, learner=signing_keys.peer_id)
         self.learner = learner_keys.peer_id
         self.collector = Collector(

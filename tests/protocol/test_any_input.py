@@ -133,7 +133,7 @@ class PeerUnderAnyInput(AnyInput):
         if isinstance(reply, Answer):
             assert isinstance(message, Ask)
             assert len(reply.box) == 1 + sealing.OVERHEAD_BYTES
-            assert self.facts_of(Flipped)  # recorded before it left
+            assert self.facts_of(Flipped)  # stored before it was sent
             assert self.machine.state is peer.PeerState.EXCHANGING
 
     def check(self):
@@ -148,7 +148,10 @@ class PeerUnderAnyInput(AnyInput):
         askers = [fact.asker for fact in self.facts_of(Answered)]
         assert len(set(askers)) == len(askers)
         asks = [send for send in self.sent if isinstance(send.message, Ask)]
-        assert len({send.to for send in asks} | {send.message.ask_id for send in asks}) in (0, 2)  # one mate, one ask
+        assert len({send.to for send in asks} | {send.message.ask_id for send in asks}) in (
+            0,
+            2,
+        )  # one selected member, one request
         assert len({send.message for send in self.sent if isinstance(send.message, Report)}) <= 1
         assert bool(self.facts_of(Reported)) >= any(isinstance(send.message, Report) for send in self.sent)
         if self.facts_of(Reported):
@@ -165,7 +168,7 @@ class PeerUnderAnyInput(AnyInput):
 
 
 class PeerThatIsAsked(PeerUnderAnyInput):
-    """The same peer, which receives nothing but label requests for its roster."""
+    """Peer 1 of five, which receives only label requests for its roster."""
 
     def messages(self):
         return st.just(Ask(OPENED.round_id, ROSTER.digest, bytes(16)))
@@ -219,7 +222,7 @@ class CollectorUnderAnyInput(AnyInput):
         assert not self.rosters or signed == self.rosters  # signed once
         self.rosters = signed
         listed = [member for one in self.machine.rosters.values() for member in one.members]
-        assert len(set(listed)) == len(listed)  # nobody in two
+        assert len(set(listed)) == len(listed)  # no peer is in two rosters
         assert all(fact.about.isprintable() for fact in self.facts_of(Rejected))
 
     @rule(data=st.data(), sender=MESSAGE_SENDERS)

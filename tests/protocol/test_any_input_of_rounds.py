@@ -69,7 +69,7 @@ class ContributorUnderAnyInput(AnyInput):
         contributions = [send.message for send in self.sent if isinstance(send.message, Contribute)]
         boxes = {one.round_id: one.sealed for one in contributions}
         assert all(boxes[one.round_id] == one.sealed for one in contributions)  # a repeat is the same
-        assert set(boxes.values()) <= {entry.box for entry in entries}  # on disk before it left
+        assert set(boxes.values()) <= {entry.box for entry in entries}  # stored before it was sent
         assert len(self.facts_of(Ended)) == self.machine.over
         assert all(fact.about.isprintable() for fact in self.facts_of(Rejected))
 
@@ -193,5 +193,5 @@ def test_a_learner_that_shows_a_model_before_it_is_on_disk_is_found(monkeypatch)
         run_state_machine_as_test(AveragerUnderAnyInput, settings=SETTINGS)
 
 
-def test_the_fact_of_a_contribution_does_not_tell_what_it_was():
+def test_the_event_of_a_contribution_does_not_reveal_its_content():
     assert {field.name for field in msgspec.structs.fields(Contributed)} == {"peer", "at", "round"}

@@ -69,15 +69,15 @@ def clock_set_back(study):
 
 
 def others_ahead(study):
-    """All others are told that the round is older; they are through when the peer asks."""
+    """The learner gives all other peers a higher age of the round, so their exchange is over when the peer asks."""
     return Scene(study, made=wrong_clock(EXCHANGE_SECONDS / 2, *range(1, SIZE)))
 
 
 def cut_off(study):
     """Label requests and probes between the peer and the others never arrive.
 
-    So it is if the learner fills the connections of the others whenever the peer asks, uses up the rate at which they
-    take requests, or signs an exchange phase that is too short for the peer's slow link.
+    The learner has three ways to cause this. It can fill the other members' connections, use up their request rate, or
+    sign an exchange phase that is too short for the peer's slow link.
     """
 
     def tamper(machine, message, sender, reply):
@@ -132,14 +132,14 @@ def test_without_probes_it_reports_its_own_label_and_no_other(study_of, arrangem
     assert not any(reports(arrangement(a_study(study_of, seed))) for seed in others[:3])
 
 
-def test_an_honest_round_reports_whomever_the_peer_selected(study_of):
+def test_in_an_honest_round_the_peer_reports_with_any_selected_member(study_of):
     for seed in (*OWN[:2], *range(3)):
         assert set(honest(a_study(study_of, seed)).play().ends().values()) == {(Outcome.REPORTED, None)}
 
 
 @pytest.mark.parametrize("quorum", [0, 20])
 def test_all_report_although_one_peer_needs_600_ms_for_each_reply(study_of, monkeypatch, quorum):
-    """Its link is slow in both directions. The phases have their default lengths."""
+    """The peer's link is slow in both directions. The phases have their default lengths."""
     answer, pace = VirtualNetwork._answer, phases(peers=20, engine="processes", cores=2)
     deliver, slow = VirtualNetwork._deliver, {}
 

@@ -45,7 +45,7 @@ def abouts(scene):
     return collections.Counter(fact.about.rpartition(": ")[2] for fact in scene.facts(Rejected))
 
 
-# -- answers in other hands -----------------------------------------------------------------------------------------
+# -- answers for other recipients -------------------------------------------------------------------------------------
 
 
 def swapped(scene_of):
@@ -105,7 +105,7 @@ def from_another_round(study):
 
 def test_an_answer_of_another_round_is_not_accepted(study):
     scene, victims = from_another_round(study)
-    assert victims  # a study's coins draw alike in both rounds
+    assert victims  # seeded peers select the same members in both rounds
     assert scene.ends() == {i: BAD_BOX if i in victims else REPORTED for i in range(12)}
 
 
@@ -157,7 +157,7 @@ def test_if_the_learner_does_not_open_sealed_labels_an_invalid_one_is_accepted(s
     assert len(scene.facts(Accepted)) == 12
 
 
-# -- asks -----------------------------------------------------------------------------------------------------------
+# -- label requests ---------------------------------------------------------------------------------------------------
 
 
 def asked_again(study):

@@ -89,7 +89,7 @@ def unchecked(why, monkeypatch):
             monkeypatch.setattr(manifests, "open_manifest", whoever_signed)
             monkeypatch.setattr(Policy, "against_manifest", lambda *_: None)
         case "changed after signing":
-            monkeypatch.setattr(envelopes, "_verified", OrderedDict())  # what is believed here is not remembered
+            monkeypatch.setattr(envelopes, "_verified", OrderedDict())  # keeps forgeries out of the shared cache
             monkeypatch.setattr(envelopes, "verify", lambda *_: None)
         case "a flip too small":
             monkeypatch.setattr(rosters, "fits", lambda *_: True)

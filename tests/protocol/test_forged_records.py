@@ -266,7 +266,7 @@ def test_an_id_cannot_be_claimed_without_its_key():
 
 
 def test_without_the_check_of_signatures_an_id_can_be_claimed(monkeypatch):
-    monkeypatch.setattr(envelopes, "_verified", OrderedDict())  # what is believed here is not remembered
+    monkeypatch.setattr(envelopes, "_verified", OrderedDict())  # keeps forgeries out of the shared cache
     monkeypatch.setattr(directory, "open_entry", open_entry.__wrapped__)
     monkeypatch.setattr(envelopes, "verify", lambda *_: None)
     hand = gathered(records=[record(i) for i in (3, 4, 5)])

@@ -86,7 +86,7 @@ SEED = 2
 
 # -- stopped --------------------------------------------------------------------------------------------------------
 
-QUARTER = (DEADLINES.exchange - DEADLINES.join) / 4  # whoever asks for the first time has asked by the last one
+QUARTER = (DEADLINES.exchange - DEADLINES.join) / 4  # every member has sent its first request by the last time
 
 
 def stopped(*, since, until, hand=None):
@@ -104,7 +104,7 @@ def stopped(*, since, until, hand=None):
         (DEADLINES.exchange - QUARTER - 0.1, DEADLINES.exchange + 0.1, False),
         (DEADLINES.join + 4.0, DEADLINES.closing - 0.1, False),
         (DEADLINES.join + 4.0, DEADLINES.exchange - 0.1, True),  # it answers now what came in meanwhile
-        (DEADLINES.exchange - QUARTER, DEADLINES.exchange + 3.0, True),  # everybody had asked once
+        (DEADLINES.exchange - QUARTER, DEADLINES.exchange + 3.0, True),  # all members had sent one request
     ],
 )
 def test_a_peer_that_was_suspended_until_the_end_of_the_exchange_is_not_ready(since, until, ready):
@@ -113,7 +113,7 @@ def test_a_peer_that_was_suspended_until_the_end_of_the_exchange_is_not_ready(si
     assert len(hand.persisted(Flipped)) == 1
 
 
-def test_the_same_holds_for_a_restarted_peer():
+def test_a_restarted_peer_that_missed_the_end_of_the_exchange_is_not_ready():
     hand = back(committed(), DEADLINES.join + 4.0)
     assert not stopped(since=DEADLINES.join + 4.5, until=DEADLINES.closing - 0.1, hand=hand).persisted(Ready)
     hand = back(committed(), DEADLINES.join + 4.0)

@@ -81,7 +81,7 @@ def summed(label, opened):
         return joins(label, opened=opened, ledger=Ledger([entry]))
 
 
-# A peer with one of two labels is played as far as its refusal.
+# Each function runs a peer with the given label until it refuses.
 REFUSED = {
     **{
         f"manifest: {why[:40]}": lambda label, terms=terms, own=own: joins(label, opened=open_round(**terms), **own)
@@ -160,10 +160,10 @@ def test_the_comparison_finds_a_refusal_that_depends_on_the_label(why, monkeypat
     assert zero.effects != one.effects
 
 
-# -- and none is forgotten ------------------------------------------------------------------------------------------
+# -- the list is complete ---------------------------------------------------------------------------------------------
 
 SPEAKS = re.compile("(policy|roster|label spent|not admitted): |the roster's |the learner signed ")
-NEVER_SAID = {  # by a peer in a round: what comes before says no first
+NEVER_SAID = {  # by a peer in a round, because an earlier check refuses first
     r"policy:\ .*\ members,\ below\ .*": "the manifest's minimum, which is not below the peer's, is held against first",
     r"label\ spent:\ .*\ was\ released\ as\ another\ value": "the value is the ledger's own; see test_label_ledger.py",
 }

@@ -98,7 +98,9 @@ def test_without_the_comparison_of_rounds_messages_of_another_round_are_answered
     assert Refusal("another_round") not in {reply for _, reply in replies}
     served = {type(message) for message, reply in replies if not isinstance(reply, Refusal)}
     assert served >= {Digest, GetRoster}
-    _, replies = replayed(study, NEXT_ROUND, late=-0.2, said=Ask)  # before this round's own asks of the same mates
+    _, replies = replayed(
+        study, NEXT_ROUND, late=-0.2, said=Ask
+    )  # before this round's own requests to the same members
     assert any(isinstance(reply, Answer) for _, reply in replies)
 
 

@@ -200,7 +200,7 @@ def test_the_only_member_of_a_cluster_abstains_for_its_size():
 
 
 def test_a_peer_that_starts_in_the_last_two_periods_sends_nothing_and_is_late():
-    """Its record could reach some members but not the learner, and these members would have to refuse the roster."""
+    """A late record could reach some members but not the learner. These members would have to refuse the roster."""
     hand = Hand(peer())
     hand.start(DEADLINES.join - 1.9)
     assert hand.end == (Outcome.LATE, None)
@@ -208,7 +208,7 @@ def test_a_peer_that_starts_in_the_last_two_periods_sends_nothing_and_is_late():
     assert hand.label_is_untouched
 
 
-def test_a_peer_that_starts_just_before_them_joins():
+def test_a_peer_that_starts_just_before_the_last_two_periods_joins():
     hand = Hand(peer())
     hand.start(DEADLINES.join - 2.1)
     hand.tell(*(record(i) for i in (2, 3, 4, 5)), now=DEADLINES.join - 0.1)
@@ -320,7 +320,7 @@ def test_a_peer_refuses_for_three_classes_a_flip_that_is_enough_only_for_two(mon
     assert given_for_three(FLIP).machine.state is PeerState.EXCHANGING
 
 
-def test_a_peer_takes_part_for_three_classes_in_what_they_have_to_flip_and_in_a_fixed_flip():
+def test_a_peer_accepts_the_planned_or_a_fixed_flip_for_three_classes():
     flip = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05, num_classes=3).flip_probability
     assert given_for_three(flip).machine.state is PeerState.EXCHANGING
     fixed = {"target_epsilon": None, "flip_probability": 0.3}

@@ -215,7 +215,7 @@ def test_a_field_above_its_limit_is_malformed(within, beyond):
         wire.decode(wire.encode(beyond))
 
 
-# What is signed is decoded only after it is verified, but its signer may be anybody.
+# Signed data is verified before it is decoded, but an adversary can sign too.
 
 OPENERS = {
     directory.KIND: lambda data: directory.open_record(
@@ -228,7 +228,7 @@ OPENERS = {
     admission.KIND: lambda data: admission.signer_of(data, LEARNER),
     closing.KIND: lambda data: closing.ReadyRecords(roster=open_roster(), keys=LEARNER)._open(data),
 }
-SHORT = st.binary(max_size=31)  # a list of one id is an enrolment, which anybody may sign
+SHORT = st.binary(max_size=31)  # a list of one id is an enrolment, which any key can sign
 PAYLOADS = st.one_of(
     st.binary(max_size=200),
     st.recursive(

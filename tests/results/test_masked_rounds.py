@@ -48,7 +48,7 @@ def test_a_changed_result_fails(tmp_path, key, field, check):
     assert failed(tmp_path) == [check]
 
 
-def test_only_the_learner_sees_sums_and_nobody_a_label(tmp_path):
+def test_only_the_learner_sees_sums_and_no_party_sees_a_label(tmp_path):
     result = saved(tmp_path)
     facts, features = adversary_view.read_run(tmp_path)
     for party, sums in (("learner", result.sums), ("mates:1,2+observer", [])):

@@ -112,7 +112,7 @@ def test_each_peer_counts_once_and_as_failed_without_an_outcome():
     assert count_outcomes([*facts, end(3, Outcome.FAILED)], 5) == {"reported": 2, "abstained": 1, "failed": 2}
 
 
-def test_a_result_with_a_seed_is_a_study():
+def test_a_result_with_a_seed_is_marked_as_seeded():
     assert not RESULT.study
     assert msgspec.structs.replace(RESULT, seed=0).study
 
@@ -125,7 +125,7 @@ def write(directory):
 
 
 @pytest.mark.parametrize("prepare", [lambda path: None, lambda path: path.mkdir(parents=True)])
-def test_a_new_or_empty_directory_gets_result_facts_reports_and_configuration(tmp_path, prepare):
+def test_a_new_or_empty_directory_gets_result_events_reports_and_configuration(tmp_path, prepare):
     path = tmp_path / "runs" / "first"
     prepare(path)
     with claimed(path) as directory:

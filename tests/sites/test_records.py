@@ -100,7 +100,7 @@ def test_a_learner_cannot_choose_members_parameters_or_answers(sites):
     ("present", "hours", "starts"),
     [(5, -72, True), (4, -72, False), (3, -48, True), (2, -48, False), (4, -24, False), (3, 0, True), (5, 24, False)],
 )
-def test_a_round_starts_with_enough_sites_or_with_the_least_at_a_given_time(present, hours, starts):
+def test_a_round_starts_with_enough_sites_or_with_the_minimum_at_a_given_time(present, hours, starts):
     sites = listed(
         invited(start="{ enough = 5, least = 3, latest = [2099-12-30T13:00:00+01:00, 2100-01-01T12:00:00Z] }")
     )

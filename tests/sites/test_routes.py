@@ -83,7 +83,7 @@ async def test_a_private_address_is_called_only_if_the_invitation_lists_its_netw
     assert (len(calls), lyon.direct[GRAZ]) == ((1, Direct.UNSIGNED) if allowed else (0, Direct.FORBIDDEN))
 
 
-async def test_a_closed_port_is_told_from_a_firewall():
+async def test_a_closed_port_is_distinguished_from_a_firewall():
     async with HttpClient() as client:
         lyon = routes("Lyon", listed(invited(), place=Place(HOST, *free_ports(1))), client)
         with pytest.raises(PeerUnreachable):

@@ -63,7 +63,7 @@ def delta(size, holding, flip, pools, **options):
 
 
 @pytest.mark.parametrize(("size", "holding", "attempts"), [(3, 3, 3), (4, 4, 2), (4, 3, 2)])
-def test_attempts_together_keep_the_guarantee_whoever_is_silent_in_each(size, holding, attempts):
+def test_attempts_together_keep_the_guarantee_whichever_members_are_silent(size, holding, attempts):
     flip = invited(
         start=f"{{ enough = 5, least = {size} }}", attempts=attempts, tolerated_loss=1 - holding / size
     ).flip_probability

@@ -82,7 +82,7 @@ def test_a_label_costs_only_the_releases_that_it_was_in():
     assert "3 releases, each label in at most 2" in repr(folds)
     folds.labels(cluster_size=40, epsilon=0.5, peers=range(100, 140))
     assert folds.epsilon() == pytest.approx(two.epsilon(), rel=1e-6)
-    folds.labels(cluster_size=40, epsilon=1.0)  # of anybody
+    folds.labels(cluster_size=40, epsilon=1.0)  # the maximum over all peers
     assert folds.epsilon() > two.epsilon()
 
 

@@ -1,4 +1,4 @@
-"""Five lines of Python: keywords in, values with a frame out."""
+"""The Python interface takes keyword arguments and returns results that convert to data frames."""
 
 import inspect
 import subprocess
@@ -27,7 +27,7 @@ def test_every_argument_is_a_keyword_with_a_type(function):
         assert parameter.annotation is not inspect.Parameter.empty
 
 
-def test_a_round_of_ones_own_rows():
+def test_a_round_runs_on_a_users_rows():
     features, labels = rows()
     done = p2p_labeldp.simulate(X=features, y=labels, epsilon=2.0)
     assert (done.result.seed, done.result.peers) == (None, 160)
@@ -56,7 +56,7 @@ def test_a_data_set_by_name_has_its_classes():
     assert 0.999 < done.epsilon <= 1
 
 
-def test_accounting_and_planning_say_what_the_library_says():
+def test_accounting_and_planning_return_the_values_of_the_library():
     said = p2p_labeldp.account(cluster_size=100, flip_probability=0.1)
     assert said.epsilon == pytest.approx(0.7299, abs=1e-4)
     assert [guarantee.view for guarantee in said.guarantees] == ["learner", "learner+1", "learner+all", "mates"]
@@ -66,7 +66,7 @@ def test_accounting_and_planning_say_what_the_library_says():
     assert p2p_labeldp.plan(cluster_size=100, epsilon=1.0, num_classes=10).flip_probability > 0.5
 
 
-def test_measuring_puts_promised_and_measured_side_by_side():
+def test_measuring_returns_guarantees_and_lower_bounds():
     found = p2p_labeldp.measure(data="digits", sizes=(8, 16), flip_probability=0.1, trials=2000)
     assert [row.cluster_size for row in found.rows] == [8, 16]
     assert all(row.epsilon_lower <= row.epsilon < row.local_epsilon for row in found.rows)
@@ -105,7 +105,7 @@ def test_without_pandas_a_frame_says_what_to_install(monkeypatch):
         ({"data": "iris", "test_size": 1.0}, "test_size: 1.0 given"),
     ],
 )
-def test_what_is_impossible_is_one_line(arguments, line):
+def test_impossible_arguments_are_one_line(arguments, line):
     with pytest.raises(ConfigurationError) as caught:
         p2p_labeldp.simulate(**arguments)
     assert str(caught.value).startswith(line)

@@ -41,7 +41,7 @@ def test_both_engines_train_the_same_model_with_several_local_steps():
     assert here.parameters_digest == there.parameters_digest != done().parameters_digest
 
 
-def test_the_three_ledgers_are_those_of_the_rounds_that_were_played():
+def test_the_three_ledgers_are_those_of_the_rounds_that_were_run():
     one = prepared("updates.budget=12")
     played = play(one)
     result = conclude(one, played)
@@ -119,7 +119,7 @@ def test_non_private_rounds_sample_as_the_private_ones_do():
     assert private == pytest.approx(experiment.non_private(one), abs=0.02)
 
 
-def test_the_scale_of_features_comes_from_rows_that_nobody_has_to_protect():
+def test_the_scale_of_features_comes_from_public_rows():
     one = prepared()
     assert one.study.terms.shift == tuple(one.split.test_features.mean(axis=0))
     other = prepared(engine="virtual")

@@ -30,7 +30,7 @@ def both_ways(monkeypatch, question):
 
 
 @pytest.mark.parametrize(("size", "reports", "flip_probability"), CASES)
-def test_epsilon_by_branch_and_bound_is_the_full_scan_s(monkeypatch, size, reports, flip_probability):
+def test_epsilon_by_branch_and_bound_equals_that_of_a_full_scan(monkeypatch, size, reports, flip_probability):
     def ask():
         return loss(cluster_size=size, flip_probability=flip_probability, delta=1 / size**2, reports=reports)
 
@@ -40,7 +40,7 @@ def test_epsilon_by_branch_and_bound_is_the_full_scan_s(monkeypatch, size, repor
 
 
 @pytest.mark.parametrize(("size", "reports", "flip_probability"), CASES)
-def test_delta_by_branch_and_bound_is_the_full_scan_s(monkeypatch, size, reports, flip_probability):
+def test_delta_by_branch_and_bound_equals_that_of_a_full_scan(monkeypatch, size, reports, flip_probability):
     points = [0.0, 0.01, 0.2, 0.9]
 
     def ask():
@@ -54,7 +54,7 @@ def test_delta_by_branch_and_bound_is_the_full_scan_s(monkeypatch, size, reports
         assert exactly * (1 - 1e-9) <= found <= exactly * (1 + 1e-6) + 1e-300
 
 
-def test_tiny_deltas_survive_branch_and_bound(monkeypatch):
+def test_branch_and_bound_is_accurate_for_tiny_deltas(monkeypatch):
     def ask():
         small = [
             epsilon(cluster_size=150, flip_probability=0.02, delta=delta) for delta in (1e-50, 1e-200, 1e-300, 0.0)
@@ -87,13 +87,13 @@ def test_large_clusters_have_the_tabulated_epsilon(size, flip_probability, expec
     assert found == pytest.approx(expected, abs=5e-5)
 
 
-def test_a_million_members_invert_their_profile():
+def test_epsilon_inverts_the_profile_for_a_million_members():
     found = epsilon(cluster_size=10**6, flip_probability=0.01, delta=1e-12)
     (at,) = profile(cluster_size=10**6, flip_probability=0.01, epsilons=[found])
     assert at.delta == pytest.approx(1e-12, rel=1e-5)
 
 
-def test_a_large_cluster_at_the_extremes():
+def test_a_large_cluster_accepts_extreme_values():
     size = 5000
     assert epsilon(cluster_size=size, flip_probability=0.5, delta=0.0) == 0.0
     assert epsilon(cluster_size=size, flip_probability=0.5, delta=1e-9) == 0.0
@@ -138,7 +138,7 @@ def alone(cluster, k, delta):
 
 
 @pytest.mark.parametrize("flip_probability", [0.45, 0.49, 0.499])
-def test_near_one_half_the_result_covers_every_count_by_little(flip_probability):
+def test_near_one_half_the_result_is_a_tight_bound_for_every_count(flip_probability):
     size, delta = 2000, 1 / 2000**2
     found = epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
     cluster = Cluster(pool=size, reports=size, flip_probability=flip_probability)
@@ -170,7 +170,7 @@ def test_cells_hold_all_of_the_probability():
         assert sum(end * probability for end, probability in cells) >= width * truthful  # rounded up, never down
 
 
-def test_the_walk_gives_the_laws_of_the_definition():
+def test_the_walk_gives_the_distributions_of_the_definition():
     mixture = tails.Mixture(ones=20, zeros=300, uniform=60, reports=500, flip_probability=0.1)
     others = np.convolve(np.convolve(pmf(20, 0.9, 0, 20), pmf(300, 0.1, 0, 300)), pmf(60, 0.5, 0, 60))
     t = np.arange(501)
@@ -193,7 +193,7 @@ def test_binomial_probabilities_keep_their_digits_at_a_million():
 
 @pytest.mark.parametrize("reports", [1, 13, 26])
 def test_the_digits_of_a_tiny_flip_are_kept(monkeypatch, reports):
-    """1 - f rounds f = 1e-12 by a part in ten thousand, so laws are written by flips."""
+    """1 - f changes f = 1e-12 by one part in ten thousand, so distributions are computed from f itself."""
 
     def ask():
         question = {"cluster_size": 13, "flip_probability": 1e-12, "reports": reports}
@@ -204,7 +204,7 @@ def test_the_digits_of_a_tiny_flip_are_kept(monkeypatch, reports):
     assert bounded == pytest.approx(full, rel=1e-9)
 
 
-def test_random_clusters_are_covered_by_branch_and_bound_and_by_little(monkeypatch):
+def test_branch_and_bound_gives_a_tight_bound_for_random_clusters(monkeypatch):
     rng = random.Random(5)
     questions = []
     for _ in range(60):

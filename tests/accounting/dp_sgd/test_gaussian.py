@@ -37,8 +37,8 @@ def test_epsilon_inverts_delta_from_above(mu, delta):
 
 @pytest.mark.parametrize("mu", [1e6, 1e8, 1e10, 1e12, 1e150])
 @pytest.mark.parametrize("delta", [0.4, 1e-9])
-def test_hardly_any_noise_is_not_called_more_private_than_it_is(mu, delta):
-    """There the first term alone is all there is: s = mu/2 - eps/mu is the quantile of delta."""
+def test_epsilon_is_not_underestimated_for_very_little_noise(mu, delta):
+    """Only the first term matters here: s = mu/2 - eps/mu is the quantile of delta."""
     with mp.workdps(400):
         s = mp.findroot(lambda x: mp.log(mp.ncdf(x)) - mp.log(mpf(delta)), -0.25 if delta > 0.1 else -6.0)
         least = mpf(mu) * (mpf(mu) / 2 - s)
@@ -46,16 +46,16 @@ def test_hardly_any_noise_is_not_called_more_private_than_it_is(mu, delta):
     assert least * (1 - mpf("1e-14")) <= found <= least * (1 + mpf("2e-10"))
 
 
-def test_noise_beyond_the_doubles_promises_nothing():
+def test_noise_too_small_for_doubles_gives_no_guarantee():
     assert gaussian.epsilon(1e160, 1e-9) == math.inf
 
 
-def test_the_ends_are_zero_and_infinity():
+def test_epsilon_ranges_from_zero_to_infinity():
     assert gaussian.epsilon(1.0, 0.0) == math.inf
     assert gaussian.epsilon(0.1, 0.5) == 0.0
 
 
-def test_it_is_dp_accountings():
+def test_the_result_equals_that_of_dp_accounting():
     gaussian_mechanism = pytest.importorskip("dp_accounting.gaussian_mechanism", reason="not in 0.5.0")
 
     for mu, delta in ((0.5, 1e-5), (2.0, 1e-6)):

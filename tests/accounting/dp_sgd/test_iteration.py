@@ -57,11 +57,11 @@ def test_a_secret_random_order_is_the_mean_over_positions(examples, sigma, delta
     ("examples", "sigma", "alpha", "renyi"),
     [(100, 4, 8, 0.3631505249856985), (1000, 8, 16, 0.07130893032808165), (1000, 4, 2, 0.001924203513486389)],
 )
-def test_renyi_of_a_random_order(examples, sigma, alpha, renyi):
+def test_renyi_divergence_of_a_random_order_has_the_reference_value(examples, sigma, alpha, renyi):
     assert passed(examples, sigma).random_order_renyi(alpha) == pytest.approx(renyi, rel=1e-12)
 
 
-def test_quantiles_bound_the_share_they_say():
+def test_quantiles_bound_the_stated_share_of_positions():
     one, delta = passed(100, 2), 1e-3
     every = sorted(one.epsilon_at(j, delta) for j in range(1, 101))
     for share in (1, 0.99, 0.9, 0.5, 0.01):
@@ -70,13 +70,13 @@ def test_quantiles_bound_the_share_they_say():
     assert one.quantile_epsilon(1, delta) == one.worst_epsilon(delta)
 
 
-def test_noise_alone_at_the_end_helps_the_last():
+def test_final_steps_of_noise_protect_the_last_example():
     assert passed(100, 2, noise_only_steps=3).mu(1) == passed(100, 2).mu(4)
     assert passed(100, 2, noise_only_steps=99).worst_epsilon(1e-4) < passed(100, 2).random_order_epsilon(1e-4)
 
 
-def test_one_over_n_is_no_delta():
-    """At delta = 1/n most of the loss of the last positions is forgiven: at 1/(10 n) it costs several times more."""
+def test_a_delta_of_one_over_n_hides_the_loss_of_the_last_positions():
+    """At delta = 1/(10 n), epsilon is several times larger."""
     one = passed(1000, 8)
     assert one.random_order_epsilon(1e-4) > 4 * one.random_order_epsilon(1e-3)
     assert one.random_order_epsilon(1e-3) < one.quantile_epsilon(0.99, 1e-4)

@@ -12,7 +12,7 @@ CASES = [(1.0, 0.01, 1000, 1e-5), (3.4, 0.1, 100, 1e-9), (5.0, 0.1, 5000, 1e-6)]
 
 
 @pytest.mark.parametrize(("noise", "rate", "steps", "delta"), CASES)
-def test_epsilon_is_dp_accountings_where_its_orders_suffice(noise, rate, steps, delta):
+def test_epsilon_equals_that_of_dp_accounting_where_its_orders_suffice(noise, rate, steps, delta):
     event = dp_accounting.PoissonSampledDpEvent(rate, dp_accounting.GaussianDpEvent(noise))
     theirs = rdp.RdpAccountant()
     theirs.compose(dp_accounting.SelfComposedDpEvent(event, steps))
@@ -32,7 +32,7 @@ def test_the_chord_is_above_the_integral():
     assert below > renyi.divergence(1.5, noise_multiplier=0.0501, sampling_probability=0.1) > 0
 
 
-def test_without_sampling_it_is_the_gaussian_mechanisms():
+def test_without_sampling_it_equals_the_gaussian_mechanism():
     for order in (1.5, 2, 64, 10**6):
         assert renyi.divergence(order, noise_multiplier=2.0, sampling_probability=1.0) == pytest.approx(order / 8)
     bound = renyi.epsilon(noise_multiplier=2.0, sampling_probability=1.0, steps=1, delta=1e-6)
@@ -40,7 +40,7 @@ def test_without_sampling_it_is_the_gaussian_mechanisms():
     assert exact < bound < 1.1 * exact
 
 
-def test_tiny_epsilons_are_seen_by_orders_up_to_a_million():
+def test_tiny_epsilons_use_orders_up_to_a_million():
     def found(orders):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(renyi, "ORDERS", orders)
@@ -59,7 +59,7 @@ def test_no_moment_is_negative_and_none_overflows():
             assert 0 <= found < math.inf
 
 
-def test_noise_that_can_not_be_squared_is_no_noise_or_as_much_as_can_be():
+def test_noise_whose_square_is_out_of_range_counts_as_zero_or_as_the_maximum():
     def found(noise, rate=0.1):
         return renyi.epsilon(noise_multiplier=noise, sampling_probability=rate, steps=3, delta=1e-9)
 
@@ -70,7 +70,7 @@ def test_noise_that_can_not_be_squared_is_no_noise_or_as_much_as_can_be():
         assert found(noise) == found(1e100) < 1e-5
 
 
-def test_a_moment_that_is_not_a_number_claims_nothing(monkeypatch):
+def test_a_moment_that_is_nan_gives_no_guarantee(monkeypatch):
     usual = renyi.epsilon(noise_multiplier=1.25, sampling_probability=0.1, steps=3, delta=1e-9)
     assert usual < math.inf
     monkeypatch.setattr(renyi.special, "logsumexp", lambda _terms: math.nan)

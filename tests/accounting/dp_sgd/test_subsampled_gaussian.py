@@ -1,4 +1,4 @@
-"""DP-SGD's epsilon: PLD within RDP, replacing dearer than removing, exact where nothing is sampled."""
+"""DP-SGD's epsilon: PLD is at most RDP, replacing costs more than removing, and it is exact without sampling."""
 
 import math
 
@@ -30,7 +30,7 @@ def test_without_sampling_it_is_the_gaussian_mechanism(relation, distance):
     assert whole.pld_epsilon(1e-5, relation=relation) == pytest.approx(exact, rel=2e-3)
 
 
-def test_noise_is_planned_from_the_side_that_holds():
+def test_planned_noise_meets_the_target():
     noise = noise_for(epsilon=2.0, delta=1e-5, sampling_probability=0.05, steps=5, relation="add_or_remove")
     planned = SubsampledGaussian(noise_multiplier=noise, sampling_probability=0.05, steps=5)
     found = planned.pld_epsilon(1e-5, relation="add_or_remove")
@@ -63,7 +63,7 @@ def test_deltas_beyond_the_accountants_reach_are_refused(delta):
 
 
 @pytest.mark.parametrize("delta", [1e-12, 1e-9])
-def test_many_steps_are_not_called_more_private_than_the_exact_mechanism_is(monkeypatch, delta):
+def test_epsilon_of_many_steps_is_at_least_the_exact_one(monkeypatch, delta):
     steps = SubsampledGaussian(noise_multiplier=500.0, sampling_probability=1.0, steps=100_000)
     exact = gaussian.epsilon(math.sqrt(100_000) / 500.0, delta)
     found = steps.pld_epsilon(delta, relation="add_or_remove")

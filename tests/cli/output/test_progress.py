@@ -1,4 +1,4 @@
-"""Progress counts events and prints them neither too often nor too late."""
+"""Progress counts events and prints the counts at intervals and after each step."""
 
 import io
 import re

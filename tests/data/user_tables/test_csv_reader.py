@@ -1,4 +1,4 @@
-"""Any text file with a header is read for certain, or refused in one sentence."""
+"""A text file with a header is read without guessing, or refused in one sentence."""
 
 import pytest
 
@@ -33,7 +33,7 @@ def test_every_encoding_gives_the_same_table(tmp_path, encoding):
     assert rows.notes == (["read as cp1252, not being UTF-8; if names look wrong, say --encoding"] if guessed else [])
 
 
-def test_an_encoding_that_is_said_is_taken(tmp_path):
+def test_a_given_encoding_is_used(tmp_path):
     path = written(tmp_path, "имя,label\nа,б\n".encode("koi8-r"))
     assert read(path, encoding="koi8-r").names == ["имя", "label"]
     assert read(path).names != ["имя", "label"]
@@ -47,7 +47,7 @@ def test_an_encoding_that_is_said_is_taken(tmp_path):
 
 @pytest.mark.parametrize("separator", [",", ";", "\t", "|"])
 @pytest.mark.parametrize("ending", ["\n", "\r\n", "\r"])
-def test_separators_and_line_ends_are_found_out(tmp_path, separator, ending):
+def test_separators_and_line_ends_are_detected(tmp_path, separator, ending):
     lines = [["a b", "c", "label"], ["1", '"x, y; z|"', "yes"], ["2", '"say ""hi"""', "no"], [], ["3", "w", " no "]]
     rows = read(written(tmp_path, ending.join(separator.join(line) for line in lines) + ending))
     assert rows.separator == separator
@@ -55,7 +55,7 @@ def test_separators_and_line_ends_are_found_out(tmp_path, separator, ending):
     assert rows.columns == [["1", "2", "3"], ["x, y; z|", 'say "hi"', "w"], ["yes", "no", "no"]]
 
 
-def test_a_decimal_comma_does_not_pass_for_a_separator(tmp_path):
+def test_a_decimal_comma_is_not_taken_for_a_separator(tmp_path):
     assert read(written(tmp_path, "a;b;label\n1,5;2,5;x\n3,5;4,5;y\n")).separator == ";"
 
 
@@ -96,7 +96,7 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
         (bytes(range(256)) * 4, "the file is no text"),
     ],
 )
-def test_what_is_no_table_is_refused_in_one_sentence_that_says_what_to_do(tmp_path, content, sentence):
+def test_a_file_without_a_table_is_refused_in_one_sentence_that_says_what_to_do(tmp_path, content, sentence):
     assert sentence in refused(tmp_path, content)
 
 
@@ -106,5 +106,5 @@ def test_files_that_cannot_be_opened_are_refused(tmp_path):
             read(path)
 
 
-def test_a_separator_that_is_none_is_refused(tmp_path):
+def test_an_invalid_separator_is_refused(tmp_path):
     assert "data.separator: 'x' given" in refused(tmp_path, "axb\n1x2\n", separator="x")

@@ -1,4 +1,4 @@
-"""Faults of real tables: the value is read as it was meant, or the owner is asked with an option that answers."""
+"""Faults of real tables: a value is read as intended, or the user gets a question and the option that answers it."""
 
 import msgspec
 import numpy as np
@@ -118,7 +118,7 @@ def test_notes_that_are_stored_say_nothing_about_single_labels(tmp_path):
     assert not any("'Ill'" in note for note in found.table.notes)
 
 
-def test_lines_that_are_no_person_are_left_out(tmp_path):
+def test_lines_that_describe_no_person_are_left_out(tmp_path):
     plain = looked(tmp_path, {"bmi": lambda i: 20 + i % 9})
     odd = looked(
         tmp_path,

@@ -17,20 +17,20 @@ no_of_children wavenumber Nrf2 Anzahl Patient_age Temperatur binr_ratio idle uni
 
 
 @pytest.mark.parametrize("name", NUMBERED.split())
-def test_a_name_that_numbers_something_is_known_however_it_is_written(name):
+def test_the_name_of_an_identifier_is_recognised_in_any_spelling(name):
     assert is_numbered(name)
     assert is_identifier(name, np.arange(10.0) * 7, rows=10)
     assert not is_identifier(name, np.arange(9.0) * 7, rows=9)  # so few are categories
 
 
 @pytest.mark.parametrize("name", MEASURED.split())
-def test_a_name_that_only_looks_alike_is_none(name):
+def test_a_similar_name_is_not_an_identifier(name):
     assert not is_numbered(name)
     assert not is_identifier(name, np.arange(10.0) * 7, rows=10)
     assert is_identifier(name, np.arange(10.0) + 7, rows=10)  # they count the rows
 
 
-def test_fractions_are_measured_and_not_numbered():
+def test_fractions_are_not_identifiers():
     assert is_identifier("probe_no", np.arange(30.0) * 3, rows=30)
     assert not is_identifier("probe_no", np.arange(30.0) * 3.5, rows=30)
     assert not is_identifier("x", np.array([0, 0.5, 2]), rows=3)
@@ -49,11 +49,11 @@ def test_fractions_are_measured_and_not_numbered():
         (100_000 + np.arange(300) * 7.5, False),
     ],
 )
-def test_whole_numbers_that_all_differ_are_noted_where_that_is_no_accident(values, noted):
+def test_distinct_integers_are_noted_if_chance_does_not_explain_them(values, noted):
     assert may_be_identifier(values.astype(float)) is noted
 
 
-def test_measurements_drawn_at_random_are_noted_only_where_each_points_at_its_row():
+def test_random_measurements_are_noted_only_if_each_identifies_its_row():
     """120 whole numbers drawn from 300 all differ with a probability below e^-26; one of 200 tables, below 1e-6."""
     rng = np.random.default_rng(2)
     assert not any(may_be_identifier(rng.integers(100, 400, 120).astype(float)) for _ in range(200))

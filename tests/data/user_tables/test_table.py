@@ -1,4 +1,4 @@
-"""From a table to features and labels: nothing is guessed that its owner alone can know."""
+"""Converts a table to features and labels, without guessing what only the user can know."""
 
 from random import Random
 
@@ -82,7 +82,7 @@ def test_constant_empty_and_free_text_columns_and_identifiers_are_left_out_with_
 
 @pytest.mark.parametrize("step", [7, 7919])
 @pytest.mark.parametrize("name", ["PatientenNr", "Fallnummer", "caseNumber", "MRN"])
-def test_numbers_of_people_are_left_out_by_their_name_unless_they_are_kept(tmp_path, name, step):
+def test_identifiers_are_left_out_by_their_name_unless_they_are_kept(tmp_path, name, step):
     number = {name: lambda i: 100_000 + step * i % 900_001}
     found = loaded(tmp_path, number)
     assert found.names == ("age",)
@@ -105,7 +105,7 @@ def test_numbers_that_all_differ_are_kept_with_a_note_that_says_how_to_answer_it
     assert note not in loaded(tmp_path, {"Barcode": lambda i: 100_000 + 7919 * (i // 2)}).notes
 
 
-def test_numbers_that_repeat_for_a_person_are_seen_under_german_names(tmp_path):
+def test_repeated_identifiers_are_recognised_by_german_names(tmp_path):
     for name in ("PatientenNr", "Fallnummer", "patientid"):
         notes = "\n".join(loaded(tmp_path, {name: lambda i: 1000 + i // 4}).notes)
         assert f"{name!r} repeats, up to 4 rows for one value" in notes
@@ -115,7 +115,7 @@ def test_numbers_that_repeat_for_a_person_are_seen_under_german_names(tmp_path):
 @pytest.mark.parametrize(
     "name", ["PLZ", "WohnPLZ", "Plz_Praxis", "zip", "ZipCode", "home zip", "postcode", "Postleitzahl"]
 )
-def test_where_somebody_lives_is_noted(tmp_path, name):
+def test_home_addresses_are_noted(tmp_path, name):
     note = "{!r} may identify a person, and features are public; --leave-out removes it"
     found = loaded(tmp_path, {name: lambda i: 10115 + i % 5, "Rezipient": lambda i: i % 7, "Postop": lambda i: i % 2})
     assert note.format(name) in found.notes
@@ -129,7 +129,7 @@ def test_where_somebody_lives_is_noted(tmp_path, name):
         *(("1 234,5", 1234.5), ("1\u00a0234", 1234), ("1'000'000", 1e6)),
     ],
 )
-def test_decimal_commas_are_seen(tmp_path, cells, value):
+def test_decimal_commas_are_recognised(tmp_path, cells, value):
     found = loaded(tmp_path, {"x": lambda i: cells if i else "2,75"}, separator=";")
     assert found.features[:, 1].tolist() == [2.75] + [value] * (ROWS - 1)
 
@@ -143,7 +143,7 @@ def test_decimal_commas_are_seen(tmp_path, cells, value):
         *((text, ".", None) for text in ("12,04,2024", "10,0,123,123", "1,5", "1234,567", "12.04.2024", "1,234.567,8")),
     ],
 )
-def test_thousands_stand_in_groups_of_three_and_nothing_else_is_a_number(tmp_path, cell, decimal, value):
+def test_thousands_must_be_in_groups_of_three(tmp_path, cell, decimal, value):
     found = loaded(tmp_path, {"x": lambda i: cell if i else "7"}, separator=";", decimal=decimal)
     if value is None:
         assert found.names == ("age", f"x={'7' if cell < '7' else cell}")  # two words
@@ -170,12 +170,12 @@ def test_dates_and_addresses_beside_decimal_commas_are_texts_and_not_large_numbe
     assert "column 'x' holds numbers, but '1.4.2024' in " in mixed
 
 
-def test_decimal_points_with_thousands_are_seen(tmp_path):
+def test_decimal_points_with_thousands_are_recognised(tmp_path):
     found = loaded(tmp_path, {"x": lambda i: "1,234.5" if i else "2.25"}, separator=";")
     assert found.features[:2, 1].tolist() == [2.25, 1234.5]
 
 
-def test_what_may_be_a_thousand_or_a_fraction_is_asked_for(tmp_path):
+def test_a_sign_that_can_mark_thousands_or_decimals_is_a_question(tmp_path):
     income = {"income": lambda i: f"{1 + i % 7},{i + 100}"}
     text = refusal(tmp_path, income, separator=";")
     assert text == (
@@ -215,7 +215,7 @@ def test_each_mistake_gets_one_sentence_with_the_fix(tmp_path, more, sentence):
 
 
 @pytest.mark.parametrize("said", [{"leave_out": ("agee",)}, {"keep": ("agee",)}, {"label": "labell"}])
-def test_a_wrong_column_is_answered_with_the_nearest(tmp_path, said):
+def test_an_unknown_column_gets_the_nearest_name_as_a_suggestion(tmp_path, said):
     near = "label" if "label" in said else "age"
     assert f"did you mean {near!r}? there are age, label" in refusal(tmp_path, **said)
 
@@ -227,7 +227,7 @@ def test_too_few_rows_are_refused(tmp_path):
         owndata.load(path, label="label")
 
 
-def test_spaces_around_labels_are_nothing_and_classes_that_are_said_take_every_spelling(tmp_path):
+def test_spaces_around_labels_are_ignored_and_given_classes_match_every_spelling(tmp_path):
     trimmed = loaded(tmp_path, {"label": lambda i: ["Yes", "no "][i % 2]})
     assert trimmed.label_space.classes == ("Yes", "no")
     spelt = loaded(tmp_path, {"label": lambda i: ["Yes", "yes ", "no", " NO"][i % 4]}, classes=("no", "yes"))
@@ -239,7 +239,7 @@ def test_spaces_around_labels_are_nothing_and_classes_that_are_said_take_every_s
     assert "a class is named twice" in refusal(tmp_path, classes=("no", "no"))
 
 
-def test_numbers_are_classes_whatever_their_spelling_in_their_order(tmp_path):
+def test_numeric_classes_are_sorted_and_their_spelling_is_ignored(tmp_path):
     found = loaded(tmp_path, {"label": lambda i: ["10", "2", "2.0", "02"][i % 4]})
     assert found.label_space.classes == ("2", "10")
     assert found.labels[:4].tolist() == [1, 0, 0, 0]
@@ -272,7 +272,7 @@ def test_warnings_depend_on_names_and_features_only(tmp_path):
     assert "'patient_number' repeats, up to 4 rows for one value" in notes
 
 
-def test_one_gap_is_one_gap(tmp_path):
+def test_one_gap_is_written_in_the_singular(tmp_path):
     gaps = {"label": lambda i: "" if i == 4 else "ab"[i % 2], "bmi": lambda i: "NA" if i == 3 else 20 + i % 5}
     notes = loaded(tmp_path, gaps).notes
     assert "1 row without a label in 'label' takes no part" in notes
@@ -284,7 +284,7 @@ def test_rows_that_are_alike_are_counted(tmp_path):
     assert any(note.startswith("30 rows have the features of an earlier row:") for note in found.notes)
 
 
-def test_a_column_that_tells_the_label_is_found_by_who_reads_labels_and_by_nobody_else(tmp_path):
+def test_only_the_check_that_reads_labels_finds_a_column_that_reveals_them(tmp_path):
     found = loaded(tmp_path, {"code": lambda i: "x" if i % 3 else "y", "noise": lambda i: i * 13 % 17})
     [line] = owndata.diagnostics(found.features, found.names, found.labels)
     assert line.startswith("'code=y' alone tells the label of 100% of the rows")
@@ -293,7 +293,7 @@ def test_a_column_that_tells_the_label_is_found_by_who_reads_labels_and_by_nobod
     assert owndata.diagnostics(found.features, found.names, shuffled) == []
 
 
-def test_arrays_are_taken_as_scikit_learn_has_them():
+def test_arrays_are_accepted_as_in_scikit_learn():
     features = np.arange(60.0).reshape(20, 3)
     found = owndata.from_arrays(features, ["b", "a"] * 10)
     assert (found.names, found.label_space.classes) == (("x0", "x1", "x2"), ("a", "b"))
@@ -310,7 +310,7 @@ def test_arrays_are_taken_as_scikit_learn_has_them():
             owndata.from_arrays(*wrong)
 
 
-def test_the_split_is_the_seeds_alone(tmp_path):
+def test_the_split_depends_only_on_the_seed(tmp_path):
     found = loaded(tmp_path)
     one, same, other = (found.split(seed=seed, test_share=0.25) for seed in (1, 1, 2))
     assert (one.train_features == same.train_features).all()
@@ -342,7 +342,7 @@ def test_a_frame_is_understood_as_a_file_is(tmp_path):
         owndata.from_arrays(frame.assign(bmi=[None, 1.0] * 20), labels)
 
 
-def test_whatever_a_file_holds_it_is_understood_or_refused_in_one_sentence(tmp_path):
+def test_any_file_is_read_or_refused_in_one_sentence(tmp_path):
     """600 tables of awkward cells, some with a byte changed; warnings are errors."""
     random = Random(5)
     cells = ["", "1", "-2", "1.5", "1,5", "1e400", "nan", "-inf", "NA", "yes", "No", "no ", '"a,b"', '"x\ny"', '"']

@@ -1,4 +1,4 @@
-"""Every kind of file gives the same table, and what is no table is named with the way to export one."""
+"""Every file format gives the same table. Other files are refused with advice on how to export a table."""
 
 import gzip
 import io
@@ -72,7 +72,7 @@ def refused(path, **choices):
     return str(caught.value)
 
 
-def test_packed_text_is_read(tmp_path):
+def test_compressed_text_is_read(tmp_path):
     (tmp_path / "t.csv.gz").write_bytes(gzip.compress(TEXT.encode("utf-16")))
     check(tmp_path / "t.csv.gz")
     with zipfile.ZipFile(tmp_path / "t.zip", "w") as archive:
@@ -152,7 +152,7 @@ def test_files_that_would_fill_memory_are_refused_early(tmp_path, monkeypatch):
         (b"PAR1" + bytes(20), "is damaged"),
     ],
 )
-def test_what_is_no_table_is_named_with_a_way_to_export_it(tmp_path, start, remedy):
+def test_an_unsupported_file_is_refused_with_a_way_to_export_it(tmp_path, start, remedy):
     if start.startswith(b"PAR1"):
         pytest.importorskip("pyarrow")
     (tmp_path / "table.xls").write_bytes(start)

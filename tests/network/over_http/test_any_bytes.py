@@ -48,7 +48,7 @@ class Line(asyncio.Transport):
 
 def pieces(data, cuts):
     ends = sorted({min(cut, len(data)) for cut in cuts} | {len(data)})
-    return [data[a:b] for a, b in zip([0, *ends], ends, strict=False) if a < b]  # a transport never brings nothing
+    return [data[a:b] for a, b in zip([0, *ends], ends, strict=False) if a < b]  # a transport never delivers empty data
 
 
 def served(data, cuts=()):

@@ -54,7 +54,7 @@ async def test_a_connection_without_a_whole_header_is_closed_after_its_time(star
         writer.close()
 
 
-async def test_a_body_has_its_time():
+async def test_a_body_has_a_timeout():
     async with listening(read_timeout_seconds=LONG) as (server, ben):
         data, _ = request(ben)
         reader, writer = await asyncio.open_connection(ben.host, ben.port)
@@ -107,8 +107,8 @@ async def test_a_client_has_to_read_a_long_response_in_time(limited, monkeypatch
         quiet.close()
 
 
-async def test_a_client_that_sends_on_and_reads_nothing_is_disconnected():
-    """Its responses are short, but there are many."""
+async def test_a_client_that_keeps_sending_and_never_reads_is_disconnected():
+    """The responses are short, but there are many."""
     async with listening(lambda _, body: bytes(10_000), read_timeout_seconds=SHORT) as (server, ben):
         quiet = await sends_and_does_not_read(server, ben, drop=["connection"])
         with contextlib.suppress(ConnectionError, BlockingIOError):
@@ -124,7 +124,7 @@ async def test_a_client_that_sends_on_and_reads_nothing_is_disconnected():
 
 
 async def slow_ones(server, ben, count):
-    """Connections with half a header, or with all but the last byte of a body."""
+    """Opens connections that stop in the header, or one byte before the end of the body."""
     held = [await asyncio.open_connection(ben.host, ben.port) for _ in range(count)]
     for i, (_, writer) in enumerate(held):
         writer.write(request(ben)[0][: 40 if i % 2 else -1])

@@ -214,7 +214,7 @@ async def test_without_the_check_of_encodings_the_handler_gets_an_encoded_body(m
 
 
 def covering_no_body(ben):
-    """A well signed request that covers all but the digest, and says something else than its signer did."""
+    """Returns a request with a replaced body and a valid signature that does not cover the digest."""
     fields, at = (
         sign_request(
             ADA,

@@ -115,7 +115,7 @@ async def test_an_interim_response_is_skipped():
 
 
 @pytest.mark.parametrize("name", ["x-forwarded-for", "via", "accept"])
-async def test_fields_that_nobody_reads_can_be_repeated(name):
+async def test_unused_fields_can_be_repeated(name):
     """Two proxies in a row add such fields."""
     async with listening() as (_, ben):
         assert await ask(ben, extra=[f"{name}: a", f"{name}: b"]) == (200, b"noitseuq")

@@ -62,7 +62,7 @@ BAD = {
 def test_an_invalid_record_is_refused_without_an_exception(why):
     found = make(record(4))
     news, refused = found.absorb((BAD[why], record(5)), 1.0)
-    assert news == 1  # what comes with it is taken all the same
+    assert news == 1  # the valid records of the message are accepted
     assert len(refused) == 1
     assert keys(2).peer_id not in found.mates
     assert found.contacts == {}

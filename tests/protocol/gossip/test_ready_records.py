@@ -312,7 +312,7 @@ def test_messages_of_another_round_are_refused():
     assert keys(8).peer_id not in hand.machine.directory.mates
 
 
-# -- the law that the roster's guarantee charges ----------------------------------------------------------------------
+# -- the distribution that the roster's guarantee assumes -------------------------------------------------------------
 
 FOUR = (1, 2, 3, 4)
 ANSWERS, DEAF, GONE = range(3)  # deaf: ready, but asks never arrive; gone: by the exchange deadline
@@ -365,7 +365,7 @@ def test_the_probability_of_reports_equals_a_full_enumeration_for_every_pattern_
         pool = fates.count(ANSWERS)
         leaving = sum(bool(reporters) for reporters in outcomes)
         assert leaving <= chance(pool, h)
-        if GONE not in fates:  # whoever is ready counts, so the law is met exactly
+        if GONE not in fates:  # every ready member counts, so the probability is exact
             assert leaving == chance(pool, h)
             assert all(len(reporters) >= h or not reporters for reporters in outcomes)
 

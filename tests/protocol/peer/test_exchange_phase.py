@@ -40,7 +40,7 @@ def test_the_flip_is_stored_once_and_before_the_first_answer():
     assert flip.fact.label_id == "1"
     assert (flip.fact.round_id, flip.fact.roster) == (OPENED.round_id.hex(), ROSTER.digest.hex())
     hand.receive(ask(3), keys(3).peer_id, NOW)
-    hand.receive(ask(2), keys(2).peer_id, NOW)  # a repeat is no new fact
+    hand.receive(ask(2), keys(2).peer_id, NOW)  # a repeated request stores no event
     assert [e.fact.asker for e in hand.effects[before:] if isinstance(e.fact, Answered)] == [2, 3]
     assert len(hand.facts(Flipped)) == 1
 

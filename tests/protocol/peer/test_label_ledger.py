@@ -39,7 +39,7 @@ NOW = DEADLINES.join + 3.5
 SPENT = (Outcome.REFUSED, Reason.LABEL_SPENT)
 ROSTER = open_roster()
 FLIP = ROSTER.roster.flip_probability
-OTHER = open_round(nonce=b"\1" * 16)  # the next round of the same learner, on the same terms
+OTHER = open_round(nonce=b"\1" * 16)  # the same learner's next round, with the same parameters
 OTHER_ROSTER = roster((1, 2, 3, 4, 5, 6))
 
 
@@ -78,14 +78,14 @@ def six(**changes):
     return given(OTHER_ROSTER, hand=gathered(members=(1, 2, 3, 4, 5, 6), **changes))
 
 
-# -- a peer with a past ---------------------------------------------------------------------------------------------
+# -- a peer with an earlier release -----------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("label", [0, 1])
 @pytest.mark.parametrize("flipped", [0, 1])
 def test_after_a_restart_the_same_round_gets_the_same_flipped_value(label, flipped):
     hand = given(roster(), hand=gathered(label=label, ledger=Ledger([release(flipped=flipped)])))
-    assert {asked(hand, asker) for asker in (1, 2, 3, 4, 5)} == {flipped}  # from the record, whatever the coin says
+    assert {asked(hand, asker) for asker in (1, 2, 3, 4, 5)} == {flipped}  # the stored value, whatever the randomness
     assert not hand.facts(Flipped)
     assert len(hand.persisted(Answered)) == 5
 
@@ -206,7 +206,7 @@ def test_after_another_roster_limits_are_compared_with_the_local_epsilon():
     assert six(ledger=Ledger(), policy=Policy(epsilon=1.0)).machine.state is PeerState.EXCHANGING
 
 
-# -- the coins of a deployed peer -----------------------------------------------------------------------------------
+# -- the randomness of a deployed peer --------------------------------------------------------------------------------
 
 
 def secret(number):

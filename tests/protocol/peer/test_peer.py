@@ -30,7 +30,7 @@ from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Done, GetManifest
 from p2p_labeldp.protocol.peer.peer import PeerState
 
 REPORTED = (Outcome.REPORTED, None)
-EARLY, AFTER_ASKS = 17.0, 23.9  # in the exchange phase, 16 to 24 s: before the first ask, after the last one
+EARLY, AFTER_ASKS = 17.0, 23.9  # in the exchange phase, 16 to 24 s: before and after all label requests
 
 
 def askers_of(scene, mate):
@@ -123,7 +123,7 @@ def test_if_only_one_member_answers_no_peer_reports(study_of):
     holding = len(askers_of(scene, hearing))
     assert reasons == {Reason.MATE_TIMEOUT: 20 - holding, Reason.TOO_FEW_HOLDING: holding}
     assert scene.facts(Accepted) == []
-    assert holding > 1  # a peer that asked the one that hears held an answer, and kept it to itself
+    assert holding > 1  # a peer that selected the answering member held an answer, but did not report it
 
 
 def test_peers_report_if_the_losses_are_within_the_tolerated_share(study_of):
@@ -152,7 +152,7 @@ def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(st
     assert abstained == {i for i, mate in scene.mates().items() if mate < 3 and i >= 3}
     assert {ends[i] for i in range(3, 60) if i not in abstained} == {REPORTED}
     assert len(abstained) >= 2
-    assert asked(scene) == {peer: {mate} for peer, mate in usual.mates().items()}  # nobody asked twice
+    assert asked(scene) == {peer: {mate} for peer, mate in usual.mates().items()}  # no peer selected a second member
 
 
 def test_all_peers_abstain_below_the_holding_minimum(study_of):
@@ -208,7 +208,7 @@ def test_a_cluster_below_the_minimum_abstains_and_the_others_report(study_of):
     assert {clusters[i] for i in scene.mates()} == {1, 2, 3}
 
 
-# -- nothing but the one sealed bit depends on the label -------------------------------------------------------------
+# -- only the sealed label depends on the label -----------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("fault", ["none", "gone", "deaf", "small", "learner gone"])
@@ -350,7 +350,7 @@ def test_a_peer_that_was_suspended_past_the_exchange_deadline_accepts_no_answer(
 
 @pytest.mark.parametrize("retry", [True, False])
 def test_a_first_contact_that_has_no_round_yet_is_asked_again_and_one_that_refuses_is_not(study_of, retry):
-    """By hand, contacts are started in any order: a host without a machine says ``not_ready``."""
+    """Operators start peers in any order. A host without a state machine replies ``not_ready``."""
 
     def made(ordinal, machine):
         receive = machine.receive

@@ -18,7 +18,7 @@ from p2p_labeldp.protocol.peer.policy import Policy
 
 FLIP = planning.plan_roster(5, target_epsilon=1.0, tolerated_loss=0.05).flip_probability
 LOCAL = local_epsilon(FLIP)
-COALITION = planning.roster_epsilon(5, 5, FLIP, 1 / 25, 1)  # with one mate
+COALITION = planning.roster_epsilon(5, 5, FLIP, 1 / 25, 1)  # with one colluding member
 REFUSED = (Outcome.REFUSED, Reason.POLICY)
 
 LIMITS = {
@@ -35,7 +35,7 @@ LIMITS = {
     ),
     "a coalition of all": (
         {"colluders": 5, "colluder_epsilon": 1.0},
-        {"colluders": 5, "colluder_epsilon": 1.001 * LOCAL},  # what everybody sees with a name is within the limit
+        {"colluders": 5, "colluder_epsilon": 1.001 * LOCAL},  # the local epsilon is within the limit
         "policy: epsilon with 5 colluding members above 1, because the roster has only 5 members",
     ),
 }

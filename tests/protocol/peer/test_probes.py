@@ -1,4 +1,4 @@
-"""Probes of a peer: which members get one, when they reply, and what becomes of a peer that hears from too few."""
+"""Probes of a peer: which members get one, when they reply, and the outcome after too few replies."""
 
 import msgspec
 import pytest
@@ -110,7 +110,7 @@ def test_a_peer_is_ready_only_if_all_probed_members_but_one_reply(silent, ready)
     assert len(exchanging(FIVE[:silent]).persisted(Ready)) == ready
 
 
-def test_without_probes_a_peer_that_hears_from_nobody_is_ready(monkeypatch):
+def test_without_probes_a_peer_that_reaches_no_member_is_ready(monkeypatch):
     """The control."""
     monkeypatch.setattr(probes, "number_of_probes", lambda *_: 0)
     assert len(exchanging(MANY).persisted(Ready)) == 1

@@ -83,7 +83,7 @@ ALL_WAYS = [(before, away) for before in (True, False) for away in (IN_TIME, SLO
 def test_after_a_crash_at_any_event_nothing_happens_twice_and_no_accepted_report_is_lost(deaths, before, away):
     for lives in deaths(before, away):
         assert lives.violations() == [], (lives.victim, lives.fatal)
-        assert set(lives.ends()) == set(range(PEERS))  # a round always ends, for everybody
+        assert set(lives.ends()) == set(range(PEERS))  # the round ends for every peer
 
 
 @pytest.mark.parametrize("before", [True, False])
@@ -126,7 +126,7 @@ def test_a_party_that_restarts_at_once_resumes_the_round(deaths):
     whole = {REPORTED: PEERS}
     for kind in (JoinedAs, GatheredThese, CommittedTo, Cleared, ReportedAs, EndedIn):
         assert took_part[kind] == whole, kind
-    for kind in (AskedFor, AnsweredWith, HeldBox):  # not all: some were too late for every asker to ask once more
+    for kind in (AskedFor, AnsweredWith, HeldBox):  # not all: some restarted too late for repeated requests
         assert took_part[kind][REPORTED] >= PEERS // 2
         assert set(took_part[kind]) <= {REPORTED, CRASHED}
 
@@ -234,7 +234,7 @@ def test_a_finished_round_is_not_repeated_after_a_restart():
     assert again.machine.over
     assert again.effects
     assert [again.machine.outcome] == again.facts(Ended)
-    assert not again.persisted(Ended)  # told again, not ended again
+    assert not again.persisted(Ended)  # the stored outcome is published again
 
 
 def test_a_peer_cannot_restart_with_another_example_in_the_same_round():

@@ -40,7 +40,7 @@ def test_no_contribution_exceeds_the_budget():
     assert not ledger.affords("data", 6.0)
     with pytest.raises(BudgetExhausted, match="12 of 12 is spent; 6 more"):
         ledger.enter(entry(1))
-    assert ledger.enter(entry(1, epsilon=0.0))  # nothing costs nothing
+    assert ledger.enter(entry(1, epsilon=0.0))  # a contribution without an update is free
     assert UpdateLedger([entry(0), entry(0, run=B)]).enter(entry(1))
 
 

@@ -124,12 +124,12 @@ def check_missing(one, stops):
     return adder.failure
 
 
-def test_whoever_of_four_stops_in_whatever_step_there_is_the_sum_of_the_listed_or_none():
+def test_any_dropouts_among_four_give_the_sum_of_the_listed_members_or_no_sum():
     ends = {check_missing(Sum(4, 0.25, 0.25), stops) for stops in itertools.product(Step, repeat=4)}
     assert ends == {None, Reason.TOO_FEW_DEALT, Reason.TOO_FEW_SUMMED, Reason.NOT_CONFIRMED}
 
 
-def test_the_same_holds_in_groups_of_5_to_40():
+def test_dropouts_in_groups_of_5_to_40_give_the_right_sum_or_no_sum():
     rng = random.Random(1)
     ends = [check_missing(Sum(s, 0.2, 0.05), rng.choices(list(Step), [1, 1, 1, 1, 9], k=s)) for s in range(5, 41, 5)]
     assert None in ends
@@ -172,7 +172,7 @@ def test_two_lists_cannot_both_get_a_quorum_but_could_with_one_member_fewer(monk
 
 
 def test_more_malicious_members_than_allowed_for_can_uncover_a_vector():
-    """That is why only the local epsilon is stated against them."""
+    """Therefore only the local epsilon is stated against so many malicious members."""
     assert split_group(Sum(colluding=0.0), malicious=[4], sides=([0, 1], [2, 3]))
 
 

@@ -11,14 +11,14 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.studies.comparing.confidence_interval import interval
 
 
-def test_it_is_nadeau_and_bengios():
+def test_the_interval_is_that_of_nadeau_and_bengio():
     shares = [0.8, 0.85, 0.9, 0.75]
     low, high = interval(shares, held_out=20, trained_on=80)
     half = t.ppf(0.975, 3) * stdev(shares) * math.sqrt(1 / 4 + 20 / 80)
     assert (low, high) == pytest.approx((fmean(shares) - half, fmean(shares) + half))
 
 
-def test_it_stays_within_zero_and_one_and_one_trial_has_none():
+def test_the_interval_is_within_zero_and_one_and_needs_two_trials():
     assert interval([0.0, 1.0], held_out=50, trained_on=50) == (0.0, 1.0)
     assert interval([0.7, 0.7], held_out=50, trained_on=50) == pytest.approx((0.7, 0.7))
     with pytest.raises(ConfigurationError, match="at least 2"):
@@ -26,9 +26,11 @@ def test_it_stays_within_zero_and_one_and_one_trial_has_none():
 
 
 def test_trials_that_share_rows_need_the_wider_interval():
-    """Halves of tables of 60 coins of probability .7. Over 4,000 tables the widened interval held .7 in 93.9 %, the
-    usual one, of a mean of independent trials, in 48.9 %; over 400, both stay within 5 standard deviations of that but
-    with a probability below 1e-6."""
+    """Each trial uses half of a table of 60 bits, which are 1 with probability .7.
+
+    In 4,000 tables, the wider interval contained .7 in 93.9 %, and the interval for independent trials in 48.9 %. In
+    400 tables, a share is more than 5 standard deviations from these with probability below 1e-6.
+    """
     rng = np.random.default_rng(0)
     held = usual = 0
     for _ in range(400):

@@ -1,4 +1,4 @@
-"""What a comparison states holds, whatever the labels; the accuracies alone read them."""
+"""The guarantees of a comparison hold for any labels. Only its accuracies depend on the labels."""
 
 import dataclasses
 import math
@@ -28,7 +28,7 @@ def by_key(found):
     return {row.key: row for row in found.rows}
 
 
-def test_every_guarantee_is_within_what_was_asked(found):
+def test_every_guarantee_meets_the_target(found):
     for key, row in by_key(found).items():
         if key in ("none", "majority"):
             assert math.isinf(row.epsilon)
@@ -38,14 +38,14 @@ def test_every_guarantee_is_within_what_was_asked(found):
             assert f"for tables that {row.neighbours}, against {row.against}" in row.guarantee
 
 
-def test_deltas_belong_together(found):
+def test_deltas_of_the_mechanisms_are_consistent(found):
     rows = by_key(found)
     assert rows["resampling"].delta == 1 / found.cluster_sizes[0] ** 2
     assert rows["dp_sgd"].delta == min(rows["resampling"].delta, 1 / found.trained_on)
     assert {key for key, row in rows.items() if row.delta == 0} == set(rows) - {"resampling", "dp_sgd"}
 
 
-def test_local_epsilons_tell_who_sees_true_labels(found):
+def test_local_epsilon_is_infinite_if_a_trusted_party_sees_true_labels(found):
     rows = by_key(found)
     for row in rows.values():
         assert math.isinf(row.local_epsilon) == (row.trusted != "nobody")
@@ -55,7 +55,7 @@ def test_local_epsilons_tell_who_sees_true_labels(found):
 
 
 def test_trials_are_the_runs_of_the_same_seeds(found):
-    """An independent way to the same numbers: ``run``, seed by seed."""
+    """Computes the same numbers independently, with ``run`` for each seed."""
     chosen = IRIS if len(found.classes) == 3 else BREAST_CANCER
     runs = [experiment.run(chosen, engine="population", seed=seed).result for seed in (3, 4, 5)]
     rows = by_key(found)
@@ -84,7 +84,7 @@ def write(path, labels):
     return str(path)
 
 
-def test_all_but_accuracies_is_the_same_for_other_labels(tmp_path):
+def test_only_accuracies_depend_on_the_labels(tmp_path):
     labels = ["ill", "well", "well"] * 40
     said = []
     for number, given in enumerate((labels, labels[::-1])):
@@ -97,7 +97,7 @@ def test_all_but_accuracies_is_the_same_for_other_labels(tmp_path):
     assert said[0][1] != said[1][1]
 
 
-def test_own_data_has_public_splits_and_secret_coins(tmp_path):
+def test_a_users_table_has_public_splits_and_secret_randomness(tmp_path):
     csv = write(tmp_path / "t.csv", ["ill", "well", "well"] * 40)
     chosen = config.from_mapping({"data": {"csv": csv, "label": "outcome"}, "clusters": {"count": 3}})
     first, second = (by_key(comparing.compare(chosen, seed=None, trials=4)) for _ in range(2))
@@ -108,7 +108,7 @@ def test_own_data_has_public_splits_and_secret_coins(tmp_path):
     assert draws[2] == draws[3] != draws[4]
 
 
-def test_dp_sgd_spends_what_its_steps_compose_to():
+def test_epsilon_of_dp_sgd_is_the_composition_of_its_steps():
     chosen = methods.trainer(epsilon=1.0, delta=1e-3)
     spent = methods.trainers_epsilon(chosen, 1e-3)
     composed = SubsampledGaussian(noise_multiplier=chosen.noise_multiplier, sampling_probability=1.0, steps=20)
@@ -117,8 +117,8 @@ def test_dp_sgd_spends_what_its_steps_compose_to():
     assert methods.trainers_epsilon(methods.trainer(epsilon=1e-5, delta=1e-3), 1e-3) <= 1e-5
 
 
-def test_dp_sgd_lets_a_row_move_its_own_gradient_alone(monkeypatch):
-    """What its guarantee counts on: tables that differ in one row differ in one row when they are trained on."""
+def test_in_dp_sgd_a_row_changes_only_its_own_gradient(monkeypatch):
+    """The guarantee assumes that tables which differ in one row still differ in only one row after preprocessing."""
     seen = []
 
     def kept(self, features, labels, *, num_classes, rng):
@@ -158,7 +158,7 @@ def test_two_stages_say_what_their_mechanism_is_built_for():
         (["policy.minimum_size=100"], 2, 0, "policy.minimum_size"),
     ],
 )
-def test_what_cannot_be_compared_is_refused(changes, trials, seed, field):
+def test_impossible_comparisons_are_refused(changes, trials, seed, field):
     with pytest.raises(ConfigurationError) as caught:
         comparing.compare(config.load("iris", changes), seed=seed, trials=trials)
     assert caught.value.field == field

@@ -1,4 +1,4 @@
-"""A row is what the accountant, the auditor and the experiment say of one cluster size."""
+"""A row has the results of the accountant, the audit and the experiment for one cluster size."""
 
 import math
 
@@ -25,7 +25,7 @@ def asked(*overrides, trials=4000, **rest):
 FIXED = "mechanism.flip_probability=0.1"
 
 
-def test_the_upper_bounds_are_the_accountants():
+def test_the_upper_bounds_are_those_of_the_accountant():
     row = measure(asked(FIXED, accuracy=False), 20)
     assert (row.cluster_size, row.flip_probability, row.delta) == (20, 0.1, 1 / 400)
     assert row.epsilon == resampling.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
@@ -42,7 +42,9 @@ def test_the_upper_bounds_are_the_accountants():
 def test_the_exact_epsilon_is_the_tabulated_one(size, expected):
     row = measure(asked(FIXED, trials=1000, accuracy=False), size)
     assert row.epsilon == pytest.approx(expected, abs=5e-5)
-    assert row.epsilon_lower <= row.epsilon <= row.shuffle_epsilon <= row.local_epsilon  # fails with chance below .01
+    assert (
+        row.epsilon_lower <= row.epsilon <= row.shuffle_epsilon <= row.local_epsilon
+    )  # fails with probability below .01
 
 
 def test_the_lower_bound_is_measured_on_rounds_and_grows_with_them():
@@ -68,12 +70,12 @@ def test_the_flip_is_the_given_one_or_planned_for_each_size():
     assert measure(by_target, 50).epsilon <= 1
 
 
-def test_accuracy_is_of_studies_with_clusters_of_that_size_or_more():
+def test_accuracy_comes_from_runs_with_clusters_of_at_least_that_size():
     row = measure(asked(FIXED), 30)
     assert 30 <= row.accuracy_cluster_size < 120
     assert 0.5 < row.accuracy < row.accuracy_non_private < 1
     assert measure(asked(FIXED), 121).accuracy is None  # 120 peers
-    assert measure(asked(FIXED, "policy.minimum_size=9"), 8).accuracy is None  # nobody would take part
+    assert measure(asked(FIXED, "policy.minimum_size=9"), 8).accuracy is None  # no peer would take part
 
 
 def test_a_seed_gives_one_row_and_another_seed_another():
@@ -83,7 +85,7 @@ def test_a_seed_gives_one_row_and_another_seed_another():
     assert other.least_p_value != first.least_p_value
 
 
-def test_sizes_and_calls_share_no_coins():
+def test_sizes_and_calls_have_independent_randomness():
     def flips(size):
         _, draw_rounds = _sources(asked(FIXED), size, 0.25)
         return [draw_rounds(labels=np.zeros((200, size), dtype=np.uint8)).flipped.ravel()[:400] for _ in range(2)]
@@ -93,7 +95,7 @@ def test_sizes_and_calls_share_no_coins():
         assert [(one[:400] == two[:400]).all() for two in drawn].count(True) == 1, i
 
 
-def test_no_flip_is_an_infinite_epsilon_that_comes_back():
+def test_without_flips_epsilon_is_infinite_and_can_be_read_back():
     row = measure(asked("mechanism.flip_probability=0", trials=400, accuracy=False), 5)
     assert row.epsilon == row.local_epsilon == math.inf
     assert '"epsilon": "inf"' in to_line(row)
@@ -120,7 +122,7 @@ def test_a_size_out_of_range_is_refused(size):
         ([], {"confidence": math.nan}, "confidence"),
     ],
 )
-def test_what_cannot_be_measured_is_refused_at_birth(overrides, rest, field):
+def test_impossible_measurements_are_refused_when_created(overrides, rest, field):
     with pytest.raises(ConfigurationError, match=f"^{field}: "):
         asked(*overrides, **rest)
     asked()

@@ -1,4 +1,4 @@
-"""A mechanism of one's own is loaded from a file or a module, held to the contract, audited and measured."""
+"""A user's mechanism is loaded from a file or a module, checked against the contract, audited and measured."""
 
 import json
 
@@ -106,7 +106,7 @@ def audited(capsys, reference, *more):
     return json.loads(capsys.readouterr().out)
 
 
-def test_a_right_one_passes_and_wrong_ones_are_caught(capsys, mine):
+def test_a_correct_mechanism_passes_and_faulty_ones_are_detected(capsys, mine):
     right = audited(capsys, mine("Right"))
     assert right["verdict"] == "pass"
     assert 0.5 < right["epsilon_lower"] < 0.9  # exact: .87
@@ -117,7 +117,7 @@ def test_a_right_one_passes_and_wrong_ones_are_caught(capsys, mine):
     assert shuffled["epsilon_lower"] > 1.5
 
 
-def test_what_t_cannot_tell_is_told_by_a_mechanism_that_shows_its_rounds(capsys, mine):
+def test_whole_rounds_show_faults_that_t_does_not(capsys, mine):
     assert audited(capsys, mine("Shows"))["verdict"] == "pass"
     found = audited(capsys, mine("SelfExcluded"))
     assert found["verdict"] == "fail"
@@ -125,7 +125,7 @@ def test_what_t_cannot_tell_is_told_by_a_mechanism_that_shows_its_rounds(capsys,
     assert found["contract"]["conformance"].startswith("failed: ")
 
 
-def test_any_other_mechanism_is_held_to_what_it_claims(capsys, mine):
+def test_any_other_mechanism_is_checked_against_its_stated_guarantee(capsys, mine):
     found = audited(capsys, mine("Response"))
     assert found["verdict"] == "pass"
     assert 0.8 < found["epsilon_lower"] <= 1.0
@@ -139,13 +139,13 @@ def test_any_other_mechanism_is_held_to_what_it_claims(capsys, mine):
     assert "verdict    fail: claim" in capsys.readouterr().out
 
 
-def test_the_flip_is_given_to_a_maker_and_compared_with_an_object(mine):
+def test_the_flip_is_passed_to_a_factory_and_compared_with_that_of_an_object(mine):
     assert own_mechanism.load(mine("Right")).flip_probability == 0.1
     assert own_mechanism.load(mine("Right"), flip_probability=0.3).flip_probability == 0.3
     assert own_mechanism.load(mine("made"), flip_probability=0.3).flip_probability == 0.2
 
 
-def test_rows_are_of_the_mechanism_and_changed_code_is_measured_again(capsys, mine, tmp_path):
+def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, mine, tmp_path):
     asked = ["measure", "--set", "mechanism.flip_probability=0.1", "--sizes", "16", "--trials", "20000", "--json"]
     asked += ["--out", str(tmp_path / "out")]
 
@@ -159,10 +159,10 @@ def test_rows_are_of_the_mechanism_and_changed_code_is_measured_again(capsys, mi
     assert all(0 < row["epsilon_lower"] <= row["epsilon"] for row in right)
     assert all(row["mechanism"].startswith(mine("Right")) for row in right)
     assert all(0.9 < row["accuracy"] < row["accuracy_non_private"] for row in right)
-    assert all(row["accuracy"] < 0.9 for row in rows("Tosses")[0])  # its own labels are what models are trained on
+    assert all(row["accuracy"] < 0.9 for row in rows("Tosses")[0])  # models are trained on its labels
     wrong, _ = rows("Shuffles")
     assert [row["verdict"] for row in wrong] == ["fail"]
-    assert all(row["epsilon_lower"] > row["epsilon"] for row in wrong)  # and it is seen to promise too much
+    assert all(row["epsilon_lower"] > row["epsilon"] for row in wrong)  # its stated epsilon is too small
     assert "16 measured already" in rows("Right")[1]
     (tmp_path / "mine.py").write_text(SOURCE + "\n# changed\n")
     assert "measured already" not in rows("Right")[1]
@@ -181,7 +181,7 @@ def test_rows_are_of_the_mechanism_and_changed_code_is_measured_again(capsys, mi
         ("{}:Raises", "{}:Raises raised KeyError: 'no such label\\nreally' (mine.py, line "),
     ],
 )
-def test_what_is_no_mechanism_is_refused_in_one_line(capsys, mine, reference, line):
+def test_an_invalid_mechanism_is_refused_in_one_line(capsys, mine, reference, line):
     path = mine("x")[:-2]
     asked = ["audit", "--cluster-size", "4", "--trials", "100", "--mechanism", reference.replace("{}", path)]
     assert main(asked) == 2
@@ -191,7 +191,7 @@ def test_what_is_no_mechanism_is_refused_in_one_line(capsys, mine, reference, li
     assert err.startswith("p2p-labeldp: --mechanism: " + line.replace("{}", path))
 
 
-def test_only_what_claims_to_be_resampling_is_measured_beside_it(mine):
+def test_only_a_resampling_mechanism_can_be_measured(mine):
     with pytest.raises(ConfigurationError, match="the audit command takes it"):
         own_mechanism.load_flipping(mine("Response"))
     assert own_mechanism.load_flipping(mine("Right")).classes == 2
@@ -205,7 +205,7 @@ def test_only_what_claims_to_be_resampling_is_measured_beside_it(mine):
         (["--peers", "64"], "--peers: 64 given"),
     ],
 )
-def test_options_that_do_not_go_with_it_are_refused(capsys, mine, more, line):
+def test_options_that_conflict_with_a_mechanism_are_refused(capsys, mine, more, line):
     asked = ["audit", "--cluster-size", "4", "--trials", "100", "--mechanism", mine("made")]
     assert main([*asked, *more]) == 2
     assert capsys.readouterr().err.startswith(f"p2p-labeldp: {line}")

@@ -1,4 +1,4 @@
-"""Rounds of real peers, as an audit is given them: what was asked for, seen as far as facts show it."""
+"""An audit gets the requested rounds of real peers, with the data that their events show."""
 
 import json
 
@@ -35,7 +35,7 @@ def test_rows_are_the_clusters_of_whole_rounds_in_order():
     assert (shown.reports >= 0).all()
 
 
-def test_a_seed_repeats_its_rounds_and_another_seed_size_or_round_has_coins_of_its_own():
+def test_a_seed_repeats_its_rounds_and_another_seed_size_or_round_has_other_randomness():
     labels = np.zeros((16, 8), dtype=np.uint8)
     shown = source().draw_rounds(labels=labels)
     assert np.array_equal(source().draw_rounds(labels=labels).mates, shown.mates)
@@ -44,7 +44,7 @@ def test_a_seed_repeats_its_rounds_and_another_seed_size_or_round_has_coins_of_i
     assert source()._seed(0) != source(cluster_size=9)._seed(0)
 
 
-def test_many_rounds_of_real_machines_conform_and_a_mate_that_is_not_drawn_is_caught(monkeypatch):
+def test_rounds_of_state_machines_conform_and_missing_self_selection_is_detected(monkeypatch):
     """Fails by chance with probability 1e-9."""
     peers = source(peers=128)
     labels = none_one_or_all(peers.whole_rounds(64), 8)
@@ -68,8 +68,8 @@ def test_many_rounds_of_real_machines_conform_and_a_mate_that_is_not_drawn_is_ca
     assert "self_picks" in found.conformance.failed
 
 
-def test_a_wrong_claim_of_the_flip_is_caught():
-    """Of 16 clusters of 16 some 160 flipped bits are seen."""
+def test_a_wrong_flip_probability_is_detected():
+    """The audit sees about 160 flipped labels in 16 clusters of 16."""
     peers = source(cluster_size=16, peers=128, flip_probability=0.1)
     shown = peers.draw_rounds(labels=none_one_or_all(16, 16))
     assert audit_of_rounds(shown, flip_probability=0.1).verdict is ConformanceVerdict.PASS
@@ -78,7 +78,9 @@ def test_a_wrong_claim_of_the_flip_is_caught():
 
 def test_the_bound_counts_whole_rounds_of_the_two_neighbours():
     shown = source().draw_rounds(labels=none_one_or_all(16, 8))
-    assert audit_of_rounds(shown, flip_probability=0.1).trials == 11  # 6 with nobody, 5 with one, 5 with everybody
+    assert (
+        audit_of_rounds(shown, flip_probability=0.1).trials == 11
+    )  # 6 with no ones, 5 with a single one, 5 with only ones
     shown.reports[0, 0] = -1
     assert audit_of_rounds(shown, flip_probability=0.1).trials == 10
     shown.reports[1::3, 0] = -1
@@ -86,7 +88,7 @@ def test_the_bound_counts_whole_rounds_of_the_two_neighbours():
         audit_of_rounds(shown, flip_probability=0.1)
 
 
-def test_a_lower_bound_is_found_where_rounds_are_many():
+def test_many_rounds_give_a_lower_bound():
     shown = source(cluster_size=2, peers=200, flip_probability=0.01).draw_rounds(labels=none_one_or_all(200, 2))
     found = audit_of_rounds(shown, flip_probability=0.01, delta=0.01)
     assert found.verdict is ConformanceVerdict.PASS
@@ -103,7 +105,7 @@ def test_a_lower_bound_is_found_where_rounds_are_many():
         ({"peers": 10_001}, "peers"),
     ],
 )
-def test_what_cannot_be_played_is_refused_at_birth(more, field):
+def test_an_impossible_source_is_refused_when_created(more, field):
     with pytest.raises(ConfigurationError, match=f"^{field}: "):
         source(**more)
 

@@ -1,4 +1,4 @@
-"""The population engine behind an audit's interface plays the engine's own rounds, and never the same coins twice."""
+"""An audit gets the rounds of the population engine, each with new randomness."""
 
 import numpy as np
 import pytest
@@ -20,7 +20,7 @@ def test_ones_are_those_the_engine_counts():
     assert sum(drawn) == 10_000
 
 
-def test_two_draws_share_no_coins_and_two_sources_of_a_seed_all():
+def test_two_draws_differ_and_two_sources_with_one_seed_agree():
     one, other = source(), source()
     first, second = one.draw_ones(ones=2, rounds=500), one.draw_ones(ones=2, rounds=500)
     assert not np.array_equal(first, second)
@@ -34,13 +34,13 @@ def test_whole_rounds_add_up_to_the_ones_of_the_same_draw():
     assert np.array_equal(shown.reports, np.take_along_axis(shown.flipped, shown.mates, axis=1))
 
 
-def test_a_permutation_serves_everyone_once():
+def test_a_permutation_selects_each_member_once():
     shown = source(exchange="permute").draw_rounds(labels=np.zeros((50, 5), dtype=np.uint8))
     assert (np.sort(shown.mates, axis=1) == np.arange(5)).all()
 
 
 @pytest.mark.parametrize(("ones", "rounds"), [(-1, 5), (6, 5), (1, 0), (1, 10**9)])
-def test_what_cannot_be_drawn_is_refused(ones, rounds):
+def test_impossible_draws_are_refused(ones, rounds):
     with pytest.raises(ConfigurationError):
         source().draw_ones(ones=ones, rounds=rounds)
     assert source().draw_ones(ones=5, rounds=1).shape == (1,)

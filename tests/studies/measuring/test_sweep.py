@@ -43,7 +43,7 @@ def test_rows_come_by_size_and_the_largest_is_measured_first(tmp_path, measured)
     assert [from_line(line) for line in (tmp_path / NAME).read_bytes().splitlines()] == rows[::-1]
 
 
-def test_what_is_kept_is_not_measured_again(tmp_path, measured):
+def test_saved_rows_are_not_measured_again(tmp_path, measured):
     first = swept(tmp_path, sizes=[3, 5])
     told = []
     again = swept(tmp_path, sizes=[3, 5, 8, 8], on_row=lambda row: told.append(row.cluster_size))
@@ -62,7 +62,7 @@ def test_what_is_kept_is_not_measured_again(tmp_path, measured):
         {"config": config.from_mapping({"data": {"name": "digits"}, "mechanism": {"flip_probability": 0.1}})},
     ],
 )
-def test_an_answer_to_another_question_is_none(tmp_path, measured, changed):
+def test_rows_of_other_settings_are_not_reused(tmp_path, measured, changed):
     swept(tmp_path, sizes=[3])
     other = Question(**{"config": CONFIG, "trials": 200, "accuracy": False, **changed})
     [row] = swept(tmp_path, other, sizes=[3])
@@ -98,7 +98,7 @@ def test_a_line_cut_off_by_a_crash_is_dropped_and_measured_again(tmp_path, measu
     assert (tmp_path / NAME).read_bytes() == content
 
 
-def test_a_whole_line_that_is_no_row_is_refused_and_left(tmp_path):
+def test_an_invalid_complete_line_is_refused_and_not_changed(tmp_path):
     for line in ("{}", "x", json.dumps({"cluster_size": "many"})):
         (tmp_path / NAME).write_text(line + "\n")
         with pytest.raises(ConfigurationError, match=r"^measure\.jsonl: no row of a measurement"):
@@ -113,7 +113,7 @@ def test_two_sweeps_at_once_do_not_share_a_directory(tmp_path):
         pass
 
 
-def test_a_file_is_no_directory(tmp_path):
+def test_a_file_as_directory_is_refused(tmp_path):
     (tmp_path / "file").touch()
     with pytest.raises(ConfigurationError, match=r"^--out: .* can't be written to"), opened(tmp_path / "file"):
         pytest.fail("it was opened")
@@ -140,7 +140,7 @@ def test_an_impossible_sweep_is_refused_before_anything_is_measured(tmp_path, me
     assert measured == []
 
 
-def test_dask_that_is_not_installed_is_said_so(tmp_path, measured, monkeypatch):
+def test_a_missing_dask_is_named_in_the_error(tmp_path, measured, monkeypatch):
     monkeypatch.setitem(sys.modules, "dask", None)
     monkeypatch.setitem(sys.modules, "dask.distributed", None)
     with pytest.raises(

@@ -1,4 +1,4 @@
-"""The committed tables of the simulations hold what is claimed, and their bounds follow from their counts."""
+"""The committed tables of the simulations support their claims, and their bounds follow from their counts."""
 
 import csv
 from pathlib import Path
@@ -32,7 +32,7 @@ def test_every_cell_of_privacy_vs_cluster_size_is_ordered():
     assert sum(row["epsilon_lower"] >= row["epsilon"] / 2 for row in table) >= 10
 
 
-def test_epsilon_falls_with_the_size_of_the_cluster_and_is_todays():
+def test_epsilon_falls_with_the_cluster_size_and_equals_the_current_value():
     table = rows("privacy_vs_cluster_size")
     for flip in (0.25, 0.1, 0.01):
         falling = [row["epsilon"] for row in table if row["flip_probability"] == flip]
@@ -64,7 +64,7 @@ def test_every_cell_of_coalitions_is_ordered_and_follows_from_its_counts():
         assert row["epsilon_lower"] == pytest.approx(bound.epsilon_lower, abs=1e-9)
 
 
-def test_one_mate_with_logs_undoes_one_over_s_squared_and_is_measured_to():
+def test_one_colluder_with_logs_raises_the_exact_and_the_measured_epsilon():
     by_key = {
         (int(row["cluster_size"]), row["flip_probability"], int(row["colluders"])): row for row in rows("coalitions")
     }

@@ -98,7 +98,7 @@ def test_the_pld_accountant_is_skipped_after_too_many_rounds():
     assert many.epsilon(sigma=many.sigma(1000.0), delta=1e-12, accountant="pld") == math.inf
 
 
-def test_a_reduced_sigma_stands_beside_the_honest_one_and_its_larger_epsilon():
+def test_a_reduced_sigma_is_stated_with_its_larger_epsilon_and_the_required_sigma():
     both = side_by_side(SMALL, epsilon=2.0, delta=DELTA, sigma=0.02)
     assert both.reduced
     assert both.honest.epsilon <= 2.0 < both.stated.epsilon

@@ -35,12 +35,12 @@ def uniform_directions(n, dimension, rng):
         (784, 1.0, -116.18899426955187),
     ],
 )
-def test_the_sphere_s_prior_agrees_with_50_digit_arithmetic(dimension, alpha, log_prior):
+def test_the_prior_on_the_sphere_agrees_with_50_digit_arithmetic(dimension, alpha, log_prior):
     assert log_sphere_prior(dimension=dimension, alpha=alpha) == pytest.approx(log_prior, rel=1e-12)
 
 
 @pytest.mark.parametrize("alpha", [0.1, 0.9, 1.2, math.sqrt(2), 1.5, 1.99])
-def test_the_sphere_s_prior_is_plain_geometry_in_two_and_three_dimensions(alpha):
+def test_the_prior_on_the_sphere_equals_plain_geometry_in_two_and_three_dimensions(alpha):
     angle = 2 * math.asin(alpha / 2)
     assert math.exp(log_sphere_prior(dimension=2, alpha=alpha)) == pytest.approx(angle / math.pi, rel=1e-12)
     assert math.exp(log_sphere_prior(dimension=3, alpha=alpha)) == pytest.approx(alpha**2 / 4, rel=1e-12)
@@ -55,7 +55,7 @@ def test_a_breach_that_cannot_fail_has_prior_one(dimension):
 
 
 @pytest.mark.parametrize("alpha", [0.2, 0.6, 0.95])
-def test_an_estimate_off_the_sphere_does_best_at_the_chord_s_centre(alpha):
+def test_an_estimate_off_the_sphere_does_best_at_the_centre_of_the_chord(alpha):
     """Monte Carlo over the sphere of R^3; fails with probability 1e-6."""
     x, n = uniform_directions(200_000, 3, np.random.default_rng(1)), 200_000
     prior = math.exp(log_sphere_prior(dimension=3, alpha=alpha, on_sphere=False))
@@ -72,7 +72,7 @@ def test_an_estimate_off_the_sphere_does_best_at_the_chord_s_centre(alpha):
 
 
 @pytest.mark.parametrize(("size", "members"), [(1, 0), (1, 1), (5, 2), (8, 3), (9, 7), (10, 5)])
-def test_the_dictionary_s_prior_is_the_enumerated_share(size, members):
+def test_the_prior_of_a_dictionary_is_the_enumerated_share(size, members):
     guess = set(range(members))
     subsets = list(itertools.combinations(range(size), members))
     for wrong in range(members + 1):
@@ -81,7 +81,7 @@ def test_the_dictionary_s_prior_is_the_enumerated_share(size, members):
         assert math.exp(prior) == pytest.approx(share, rel=1e-12)
 
 
-def test_the_dictionary_s_prior_is_exact_for_large_dictionaries():
+def test_the_prior_of_a_dictionary_is_exact_for_large_dictionaries():
     expected = math.log(1 + 100 * 9900) - (math.lgamma(10_001) - math.lgamma(101) - math.lgamma(9_901))
     assert log_dictionary_prior(size=10_000, members=100, wrong=1) == pytest.approx(expected, rel=1e-9)
     assert log_dictionary_prior(size=10**6, members=10**4, wrong=100) < -1000
@@ -89,7 +89,7 @@ def test_the_dictionary_s_prior_is_exact_for_large_dictionaries():
 
 @pytest.mark.parametrize("log_prior", [-1e-3, -1.0, -116.0, -5000.0])
 @pytest.mark.parametrize("epsilon", [0.0, 0.5, 50.0, 1e4])
-def test_the_bound_is_the_odds_formula_below_the_paper_s_and_below_one(log_prior, epsilon):
+def test_the_bound_is_the_odds_formula_below_the_papers_bound_and_below_one(log_prior, epsilon):
     bound = ReconstructionBound(log_prior=log_prior, epsilon=epsilon)
     if epsilon < 100 and log_prior > -200:
         p = math.exp(log_prior)
@@ -98,7 +98,7 @@ def test_the_bound_is_the_odds_formula_below_the_paper_s_and_below_one(log_prior
     assert bound.log_success_of_paper == pytest.approx(min(0.0, epsilon + log_prior), rel=1e-12, abs=1e-9)
 
 
-def test_participations_add_their_levels():
+def test_participations_add_their_epsilons():
     thrice = ReconstructionBound(log_prior=-50.0, epsilon=10.0, participations=3)
     assert thrice.total_epsilon == 30.0
     assert thrice.success == pytest.approx(ReconstructionBound(log_prior=-50.0, epsilon=30.0).success, rel=1e-12)
@@ -107,7 +107,7 @@ def test_participations_add_their_levels():
 
 
 @pytest.mark.parametrize(("dimension", "epsilon"), [(784, 111.6), (500, 70.5)])
-def test_the_table_of_levels_that_keep_success_below_one_per_cent(dimension, epsilon):
+def test_epsilons_that_keep_success_below_one_per_cent_equal_the_table(dimension, epsilon):
     log_prior = log_sphere_prior(dimension=dimension, alpha=1.0)
     assert largest_epsilon(log_prior=log_prior, success=0.01) == pytest.approx(epsilon, abs=0.05)
 
@@ -115,7 +115,7 @@ def test_the_table_of_levels_that_keep_success_below_one_per_cent(dimension, eps
 @pytest.mark.parametrize("log_prior", [-0.7, -20.0, -116.0, -9000.0])
 @pytest.mark.parametrize("success", [0.01, 0.5, 0.999, 1e-4])
 @pytest.mark.parametrize("participations", [1, 7])
-def test_the_largest_level_is_just_within_its_target(log_prior, success, participations):
+def test_the_largest_epsilon_is_just_within_its_target(log_prior, success, participations):
     if success <= math.exp(log_prior):
         return
     level = largest_epsilon(log_prior=log_prior, success=success, participations=participations)

@@ -68,7 +68,10 @@ def test_a_saved_run_with_other_parameters_is_refused(store):
         (Checkpoint, lambda fact: {"opening": altered(fact.opening, -100)}),
         (Checkpoint, lambda fact: {"cohorts": (3,)}),
         (RunOpened, lambda fact: {"manifest": b""}),
-        (RunOpened, lambda fact: {"run_secret": bytes(32)}),  # no box would open, and all cohorts would be empty
+        (
+            RunOpened,
+            lambda fact: {"run_secret": bytes(32)},
+        ),  # no contribution would open, and all cohorts would be empty
     ],
 )
 def test_a_damaged_state_is_refused_and_nothing_is_opened(store, fact, damaged):

@@ -90,6 +90,6 @@ def test_a_peer_takes_each_round_once_and_with_a_new_mask_key():
     ("setting", "engine", "remedy"),
     [("updates.rounds=3", "processes", "--engine population"), ("updates.budget=9", "virtual", "budget=none")],
 )
-def test_what_does_not_go_with_masks_is_refused(setting, engine, remedy):
+def test_settings_that_conflict_with_masks_are_refused(setting, engine, remedy):
     with pytest.raises(ConfigurationError, match=remedy):
         prepared(setting, engine=engine)

@@ -32,7 +32,7 @@ def test_processes_train_the_model_of_the_other_engines():
     assert [fact.outcome for fact in played.facts if isinstance(fact, Ended)] == [Outcome.REPORTED] * len(LABELS)
     assert sum(isinstance(fact, Contributed) for fact in heard) == len(LABELS) * TERMS.rounds
     assert [fact.answers for fact in heard if isinstance(fact, Averaged)] == [len(LABELS)] * TERMS.rounds
-    assert played.messages > 4 * len(LABELS) * TERMS.rounds  # a question and a box each, and their replies
+    assert played.messages > 4 * len(LABELS) * TERMS.rounds  # two requests each, and their replies
     assert played.bytes > 0
 
 

@@ -85,7 +85,7 @@ def test_a_peer_with_its_ledger_on_disk_is_killed_and_restarted_and_changes_noth
 
             def keep(fact):
                 store(fact)
-                if next(left, None) == 0:  # on disk, and nothing behind it has left
+                if next(left, None) == 0:  # the event is stored, but nothing after it was sent
                     store.close()
                     network.at(network.now + 5.0, start)
                     raise Killed

@@ -44,7 +44,7 @@ def test_samples_have_the_stated_density_for_every_direction(kind, dimension):
     for ratio in ratios:
         assert abs(ratio.mean() - 1) < 4.9 * ratio.std() / math.sqrt(n)
         assert ratio.max() <= math.exp(2.0)
-        assert ratio.max() >= math.exp(1.99)  # and the level is spent
+        assert ratio.max() >= math.exp(1.99)  # all of epsilon is used
     roots = [np.sqrt(ratio) for ratio in ratios]
     assert abs(roots[0].mean() - roots[1].mean()) < 4.9 * math.hypot(*(r.std() for r in roots)) / math.sqrt(n)
 
@@ -77,7 +77,7 @@ def test_the_density_of_a_point_within_the_cube_is_refused():
     ],
     ids=lambda mechanism: type(mechanism).__name__,
 )
-def test_every_mechanism_states_its_exact_level_its_variance_and_its_largest_output(mechanism):
+def test_every_mechanism_states_its_exact_epsilon_its_variance_and_its_largest_output(mechanism):
     summary = mechanism.summary()
     assert set(summary) >= STATED
     assert 2.0 < summary["epsilon_exact"] <= 3.0  # theorem1 spends less than it claims

@@ -24,7 +24,7 @@ VECTORS = [
     (1000, 10.0, 0.10284435006394227, 9.723431567978812, -7.487292737068751, 0.9250667082330416),
     (10000, 8.0, 0.027424974638879402, 36.463114849423995, -5.793985750038653, 0.9010605771363651),
 ]
-# of 40,000 draws some hundreds or more are off the cap: what comes up once tells no mean and no variance
+# At least some hundreds of 40,000 draws are outside the cap. Rarer outcomes would give no mean and no variance.
 SETTINGS = [(1, 1.0), (2, 0.5), (2, 6.0), (3, 1.0), (5, 12.0), (10, 4.0), (50, 8.0), (300, 40.0)]
 
 
@@ -79,7 +79,7 @@ def test_constants_stay_finite_for_every_epsilon_and_dimension(dimension, epsilo
 @pytest.mark.parametrize("dimension", [1, 2, 3, 10, 1000, 4_000_000])
 @pytest.mark.parametrize("epsilon", [1e-6, 0.1, 1.0, 50.0, 1e3, 1e5])
 @pytest.mark.parametrize("calibration", ["exact", "theorem1"])
-def test_the_two_valued_density_s_ratio_is_never_above_e_to_the_epsilon(dimension, epsilon, calibration):
+def test_the_ratio_of_the_two_densities_is_never_above_e_to_the_epsilon(dimension, epsilon, calibration):
     if calibration == "theorem1" and dimension < 3:
         return
     mechanism = PrivUnit2.calibrated(dimension=dimension, epsilon=epsilon, calibration=calibration)
@@ -91,7 +91,7 @@ def test_the_two_valued_density_s_ratio_is_never_above_e_to_the_epsilon(dimensio
         assert math.exp(on + mass) + math.exp(off) * -math.expm1(mass) == pytest.approx(1.0, rel=1e-11)
 
 
-def test_a_claim_below_the_exact_level_is_refused():
+def test_a_stated_epsilon_below_the_exact_one_is_refused():
     good = PrivUnit2.calibrated(dimension=10, epsilon=2.0)
     parameters = {"dimension": 10, "log_gap": good.log_gap, "epsilon_exact": good.epsilon_exact}
     assert PrivUnit2(epsilon=2.0, **parameters) == good
@@ -232,7 +232,7 @@ def test_nan_and_infinity_are_refused_before_anything_is_drawn(bad):
     assert rng.bit_generator.state == before
 
 
-def test_the_largest_dimensions_and_levels_are_drawn():
+def test_the_largest_dimensions_and_epsilons_are_drawn():
     for dimension, epsilon in [(4_000_000, 250.0), (1000, 1e5), (2, 1e5), (1, 1e5), (3, 1e-6)]:
         mechanism = PrivUnit2.calibrated(dimension=dimension, epsilon=epsilon)
         u = np.ones(dimension, dtype=np.float32)
@@ -249,7 +249,7 @@ def test_the_same_seed_gives_the_same_draw_and_another_seed_another():
     assert first.tolist() != other.tolist()
 
 
-def test_the_paper_s_parameters_give_their_exact_level():
+def test_the_papers_parameters_give_their_exact_epsilon():
     mechanism = PrivUnit2.of_parameters(dimension=3, gamma=0.4, cap_probability=0.8)
     assert mechanism.epsilon_exact == pytest.approx(math.log(4) + math.log(0.7 / 0.3), rel=1e-12)
     assert mechanism.epsilon_exact < mechanism.epsilon < mechanism.epsilon_exact * (1 + 1e-13)

@@ -24,7 +24,7 @@ def test_the_optimum_is_the_fixed_point_of_m(dimension, epsilon):
 
 @pytest.mark.parametrize("dimension", [2, 3, 10, 1000, 4_000_000])
 @pytest.mark.parametrize("epsilon", [1e-3, 1.0, 8.0, 60.0, 1000.0])
-def test_no_other_threshold_has_a_greater_m_at_the_level(dimension, epsilon):
+def test_no_other_threshold_has_a_greater_m_at_the_same_epsilon(dimension, epsilon):
     log_gap, level = exact(dimension, epsilon)
     best = log_constant(cap(dimension, log_gap), level)
     for factor in [0.01, 0.3, 0.7, 0.9, 0.99, 1.01, 1.1, 1.5, 3.0, 20.0]:

@@ -37,7 +37,7 @@ def test_constants_agree_with_50_digit_arithmetic(epsilon, gamma, p, log_tail, s
 
 @pytest.mark.parametrize("epsilon", [1e-6, 1e-3, 1.0, 50.0, 745.0, 1e4, 1e5])
 @pytest.mark.parametrize("dimension", [1, 2, 1000, 4_000_000])
-def test_the_optimum_is_the_fixed_point_and_isotropic_at_every_level_and_dimension(epsilon, dimension):
+def test_the_optimum_is_the_fixed_point_and_isotropic_at_every_epsilon_and_dimension(epsilon, dimension):
     mechanism = PrivUnitG.calibrated(dimension=dimension, epsilon=epsilon)
     assert mechanism.m == pytest.approx(mechanism.gamma, rel=1e-12)
     along, across = mechanism.covariance
@@ -49,7 +49,7 @@ def test_the_optimum_is_the_fixed_point_and_isotropic_at_every_level_and_dimensi
 
 
 @pytest.mark.parametrize("epsilon", [0.5, 4.0, 100.0])
-def test_no_other_threshold_has_a_greater_m_at_the_level(epsilon):
+def test_no_other_threshold_has_a_greater_m_at_the_same_epsilon(epsilon):
     best = PrivUnitG.calibrated(dimension=1, epsilon=epsilon)
     for factor in (0.1, 0.8, 0.99, 1.01, 1.2, 3.0):
         other = PrivUnitG(dimension=1, epsilon=epsilon, gamma=best.gamma * factor, epsilon_exact=best.epsilon_exact)
@@ -88,7 +88,7 @@ def test_it_is_unbiased_with_its_exact_variance(mechanism):
 
 
 @pytest.mark.parametrize("gamma", [0.3, 0.7, 2.5])
-def test_heights_have_the_two_sided_gaussian_law(gamma):
+def test_heights_have_the_two_sided_gaussian_distribution(gamma):
     mechanism = PrivUnitG(dimension=1, epsilon=1.0, gamma=gamma, epsilon_exact=1.0)
     t = mechanism.heights(40_000, np.random.default_rng(3))
     high = t >= gamma
@@ -112,7 +112,7 @@ def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(claim, 
     assert (seen > claim) is caught
 
 
-def test_one_draw_has_the_law_of_many_also_without_a_direction():
+def test_single_and_bulk_draws_have_the_same_distribution_also_without_a_direction():
     mechanism, rng, n = PrivUnitG.calibrated(dimension=3, epsilon=2.0), np.random.default_rng(5), 5000
     for u in (np.array([0.6, 0.0, 0.8]), np.zeros(3)):
         one = np.array([mechanism.privatise(u, rng) for _ in range(n)])

@@ -50,7 +50,7 @@ def law(mechanism, signs):
 
 @pytest.mark.parametrize("dimension", range(1, 13))
 @pytest.mark.parametrize("epsilon", [0.3, 1.0, 4.0, 9.0])
-def test_by_enumeration_it_is_a_law_unbiased_and_never_above_e_to_the_epsilon(dimension, epsilon):
+def test_the_enumerated_distribution_is_unbiased_and_within_epsilon(dimension, epsilon):
     best = PrivUnitInfinity.calibrated(dimension=dimension, epsilon=epsilon)
     for k in range(dimension // 2 + 1, dimension + 1):
         mechanism = PrivUnitInfinity(
@@ -146,11 +146,11 @@ def test_a_subset_has_its_size_and_every_one_is_as_likely(d, size):
 
 
 @pytest.mark.parametrize("size", [0, 1, 40_000, 70_000, 99_999, 100_000])
-def test_a_large_subset_has_its_size_and_no_favourite_half(size):
+def test_a_large_subset_has_its_size_and_is_balanced_between_the_halves(size):
     """Fails with probability 1e-6."""
     chosen = _subset(100_000, size, np.random.default_rng(6))
     assert chosen.sum() == size
-    spread = math.sqrt(size * (100_000 - size) / (4 * 99_999))  # of the hypergeometric law
+    spread = math.sqrt(size * (100_000 - size) / (4 * 99_999))  # of the hypergeometric distribution
     assert abs(chosen[:50_000].sum() - size / 2) <= max(0.5, 4.9 * spread)
 
 
@@ -215,6 +215,6 @@ def test_impossible_thresholds_are_refused(k):
         PrivUnitInfinity(dimension=5, epsilon=1.0, threshold_agreements=k, epsilon_exact=1.0)
 
 
-def test_a_claim_below_the_exact_level_is_refused():
+def test_a_stated_epsilon_below_the_exact_one_is_refused():
     with pytest.raises(ConfigurationError, match=r"epsilon: .* the exact epsilon"):
         PrivUnitInfinity(dimension=5, epsilon=0.9, threshold_agreements=3, epsilon_exact=1.0)

@@ -146,7 +146,7 @@ def test_the_default_levels_are_near_the_best(epsilon):
 
 
 @pytest.mark.parametrize("epsilon", [1e-6, 0.1, 1.0, 1.4, 1.5, 1.9])
-def test_small_levels_use_the_better_of_one_and_two(epsilon):
+def test_small_epsilons_use_the_better_of_one_and_two_levels(epsilon):
     both = [ScalarDP(epsilon=epsilon, max_radius=1.0, levels=k).worst_variance() for k in (1, 2)]
     assert ScalarDP.calibrated(epsilon=epsilon, max_radius=1.0).worst_variance() == min(both)
 
@@ -161,7 +161,7 @@ def test_the_relative_error_has_the_stated_rates(epsilon):
         assert mechanism.variance(radius) < 3.0 * radius**2 * math.exp(-epsilon / 3)
 
 
-def test_the_output_norms_of_the_paper_s_setting():
+def test_output_norms_in_the_papers_setting_have_the_known_values():
     """Largest outputs at eps2 = 10, in units of r_max. The learner's projection must not clip them."""
     absolute, relative = (kind.calibrated(epsilon=10.0, max_radius=1.0) for kind in (ScalarDP, ScalarRelDP))
     assert absolute.levels == 29
@@ -186,7 +186,7 @@ def test_constants_stay_finite_for_every_epsilon_and_size(kind, epsilon, max_rad
         assert z == pytest.approx(0.3 * max_radius, rel=2e-3)
 
 
-def test_large_levels_keep_the_end_points_of_the_largest_grid():
+def test_large_epsilons_keep_the_end_points_of_the_largest_grid():
     capped = ScalarRelDP.calibrated(epsilon=1000.0, max_radius=1.0)
     at = ScalarRelDP.calibrated(epsilon=MAX_GRID_EPSILON, max_radius=1.0)
     assert (capped.nu, capped.alpha, capped.levels) == (at.nu, at.alpha, at.levels)

@@ -40,7 +40,7 @@ def share_above(dimension, cosine):
     ],
 )
 @pytest.mark.parametrize("off", [False, True])
-def test_cosines_have_the_uniform_cosine_s_law_on_their_side_of_the_threshold(dimension, deviations, off):
+def test_cosines_are_distributed_as_on_the_sphere_on_their_side_of_the_threshold(dimension, deviations, off):
     c = cap(dimension, log_gap_of(deviations / math.sqrt(dimension)))
     t, s = draw_cosines(c, np.full(DRAWS, off), np.random.default_rng([dimension, off]))
     assert np.all(t < c.gamma) if off else np.all(t >= c.gamma * (1 - 1e-12))

@@ -82,7 +82,7 @@ def test_an_empty_cohort_still_releases_noise():
     assert (silent.parameters == 0).all()
 
 
-def test_a_round_that_nobody_answers_releases_noise_at_its_deadline():
+def test_a_round_without_answers_releases_noise_at_its_deadline():
     learner = started()
     learner.wake(9.9)
     assert learner.number == 0
@@ -108,7 +108,7 @@ def test_a_peer_that_reports_twice_counts_once():
         first, second = np.array([1.0, 0.0, 0.0]), np.array([40.0, 0.0, 0.0])
         box = contribution(first, 0, open_round_id(learner))
         assert learner.receive(box, keys(0).peer_id, 1.0) == Done()
-        assert learner.receive(box, keys(0).peer_id, 1.0) == Done()  # the very same again is a lost reply
+        assert learner.receive(box, keys(0).peer_id, 1.0) == Done()  # a repetition after a lost reply
         if forgetful:
             learner._digests.clear()
         replies = give(learner, {0: second})
@@ -144,7 +144,7 @@ def test_a_report_that_is_not_finite_is_refused(value):
 def test_contributions_of_other_peers_or_rounds_are_refused():
     learner = started()
     box = contribution(np.ones(3), 0, open_round_id(learner))
-    assert learner.receive(box, keys(1).peer_id, 1.0) == Refusal("bad_box")  # forwarded by somebody else
+    assert learner.receive(box, keys(1).peer_id, 1.0) == Refusal("bad_box")  # forwarded by another peer
     other = contribution(np.ones(3), 0, bytes(32))
     assert learner.receive(other, keys(0).peer_id, 1.0) == Refusal("round_over")
     replayed = Contribute(open_round_id(learner), other.sealed)
@@ -179,7 +179,7 @@ def test_a_late_update_still_counts_after_a_restart():
     for box, i in ((late[0], 0), (late[0], 0), (late[1], 1)):
         learner.receive(box, keys(i).peer_id, 11.0)
     kept = facts_of(learner.effects(), Checkpoint)
-    assert len(kept) == 1  # of what is news, not of a repeat, nor of nothing
+    assert len(kept) == 1  # only for the new update; repeated and empty contributions add none
 
     def counted(log):
         again = averager(log=log)
@@ -188,7 +188,7 @@ def test_a_late_update_still_counts_after_a_restart():
         return again.participations
 
     assert counted(kept) == {"0": 1}
-    assert counted(over) == {}  # a learner that had kept no more than its round's end
+    assert counted(over) == {}  # control: without the checkpoint of the late update
 
 
 def test_no_more_peers_are_admitted_than_the_population_has():
@@ -271,7 +271,7 @@ def test_a_round_waits_again_for_a_peer_that_returns():
     assert learner.number == 2
 
 
-# -- a learner that dies ---------------------------------------------------------------------------------------------
+# -- a learner that crashes -------------------------------------------------------------------------------------------
 
 
 def openings(disk):
@@ -343,7 +343,7 @@ def test_noise_of_a_deployed_learner_depends_on_round_and_sum():
 def test_a_closed_run_stays_closed_and_its_key_is_erased():
     lives, _ = play(disk=(disk := Disk()))
     assert isinstance(disk.facts[-1], RunClosed)
-    assert lives[-1]._run_keys is None  # gone in the life that ended it too: what comes later, nobody opens
+    assert lives[-1]._run_keys is None  # also erased from memory, so later contributions cannot be opened
     again = averager(log=disk.facts)
     again.start(0.0)
     assert again.over

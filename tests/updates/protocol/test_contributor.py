@@ -126,7 +126,7 @@ def test_a_peer_with_a_nan_update_privatises_zeros_instead():
     assert broken.ledger.spent("data") == 6.0
     zero = box_in(first_box(contributor(of=EVERYBODY, compute=np.zeros_like)), of=EVERYBODY)[1]
     assert (update == zero).all()
-    usual = polled(contributor(of=EVERYBODY), opening_of(of=EVERYBODY))  # a finite one is neither refused nor zero
+    usual = polled(contributor(of=EVERYBODY), opening_of(of=EVERYBODY))  # control: a finite update is used
     assert not facts_of(usual, Rejected)
     assert (box_in(sent(usual).message, of=EVERYBODY)[1] != zero).any()
 
