@@ -46,7 +46,7 @@ from itertools import chain
 import numpy as np
 
 import p2p_labeldp
-from frame import LocalRound as Frame
+from frame import Study as Frame
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.fault_simulation.faults import Loss

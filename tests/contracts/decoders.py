@@ -333,9 +333,14 @@ DECODERS = {
     "line of measure.jsonl": Case(row.from_line, row.to_line(ROW).encode(), ConfigurationError, form="json"),
     "guarantee.json": Case(content.from_file, SIGNED.encode(), ConfigurationError, form="json"),
     "unsigned guarantee.json": Case(content.from_file, UNSIGNED.encode(), ConfigurationError, form="json"),
-    "evidence.json": Case(signed.from_file, signed.to_file(EVIDENCE).encode(), ConfigurationError, form="json"),
+    "evidence.json": Case(
+        signed.from_file, signed.to_file(EVIDENCE).encode(), ConfigurationError, covers=(study.Evidence,), form="json"
+    ),
     "what a learner process hands over": Case(
-        partial(conducting.handed_over, kind=study.Collected), msgspec.msgpack.encode(COLLECTED), TransportError
+        partial(conducting.handed_over, kind=study.Collected),
+        msgspec.msgpack.encode(COLLECTED),
+        TransportError,
+        covers=(study.Collected, study.CollectedReport, study.CollectedRoster),
     ),
     "what a learner of updates hands over": Case(
         partial(conducting.handed_over, kind=TrainedModel), msgspec.msgpack.encode(TRAINED), TransportError
