@@ -82,12 +82,13 @@ def poisson_binomial(successes: int, trials: Counts, probabilities: Reals) -> fl
     n, p = n[(p > 0.0) & (p < 1.0)], p[(p > 0.0) & (p < 1.0)]
     if p.size == 0:
         return 1.0
-    mean, variance = float(n @ p), float(n @ (p * (1.0 - p)))
+    q = 1.0 - p
+    mean, variance = float(n @ p), float(n @ (p * q))
 
     def log_moment(u: float) -> float:
         if u > 0.0:  # log(1 - p + p e^u) = u + log(p + (1 - p) e^-u), which does not overflow
-            return float(n @ (u * (1.0 - p) + np.log(p + (1.0 - p) * math.exp(-u))))
-        return float(n @ (np.log(1.0 - p + p * math.exp(u)) - u * p))
+            return float(n.dot(u * q + np.log(p + q * math.exp(-u))))
+        return float(n.dot(np.log(q + p * math.exp(u)) - u * p))
 
     return chernoff(successes - mean, log_moment, scale=1.0 / math.sqrt(variance))
 

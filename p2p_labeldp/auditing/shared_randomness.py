@@ -37,16 +37,16 @@ def repeated_choices(mates: Array, cluster_size: int) -> float:
         return 1.0
     by_column = np.ascontiguousarray(mates[:rows, :columns].T.astype(np.int32))
     complete = bool((by_column >= 0).all())
-    best = 1.0
+    found: set[tuple[int, int]] = set()  # agreements of a pair, and rows in which both columns have a choice
     for distance in range(1, columns):
         left, right = by_column[:-distance], by_column[distance:]
-        agreements = np.count_nonzero((left == right) & (complete or left >= 0), axis=1)
         if complete:
-            best = min(best, p_values.binomial_at_least(int(agreements.max()), rows, 1.0 / cluster_size))
+            found.add((int((left == right).sum(axis=1, dtype=np.int32).max()), rows))
         else:
+            agreements = np.count_nonzero((left == right) & (left >= 0), axis=1)
             both = np.count_nonzero((left >= 0) & (right >= 0), axis=1)
-            for seen, n in {(int(a), int(b)) for a, b in zip(agreements, both, strict=True)}:
-                best = min(best, p_values.binomial_at_least(seen, n, 1.0 / cluster_size))
+            found.update(zip(agreements.tolist(), both.tolist(), strict=True))
+    best = min(p_values.binomial_at_least(seen, n, 1.0 / cluster_size) for seen, n in found)
     return min(1.0, best * columns * (columns - 1) / 2)
 
 

@@ -63,5 +63,6 @@ def draw_rare_events(log_probability: float, count: int, rng: np.random.Generato
     while log_probability < -1.0 and possible.size:
         possible = possible[draw_events(_STAGE, possible.size, rng)]
         log_probability += 1.0
-    occurred[possible[draw_events(math.exp(log_probability), possible.size, rng)]] = True
+    if possible.size:
+        occurred[possible[draw_events(math.exp(log_probability), possible.size, rng)]] = True
     return occurred
