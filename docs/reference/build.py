@@ -7,6 +7,7 @@ Commands are left out, because ``--help`` describes them.
 
 from __future__ import annotations
 
+import functools
 import pkgutil
 import sys
 import warnings
@@ -22,6 +23,7 @@ import p2p_labeldp
 LEFT_OUT = ("p2p_labeldp.cli", "p2p_labeldp.__main__")
 
 
+@functools.cache
 def modules() -> list[str]:
     """Returns the names of all modules that get a page."""
     found = (one.name for one in pkgutil.walk_packages(p2p_labeldp.__path__, "p2p_labeldp."))
