@@ -1,6 +1,7 @@
 """Two runs on one computer never share an address, and neither do two peers of one run."""
 
 import contextlib
+import errno
 import ipaddress
 import socket
 
@@ -71,9 +72,20 @@ def test_too_many_parties_are_refused(claimed):
         claim(PEERS_PER_BLOCK + 1)
 
 
+def limit_addresses(monkeypatch, available):
+    """Makes the operating system refuse to bind all other addresses."""
+
+    class Socket(socket.socket):
+        def bind(self, address):
+            if address[0] not in available:
+                raise OSError(errno.EADDRNOTAVAIL, "address not available")
+            super().bind(address)
+
+    monkeypatch.setattr(socket, "socket", Socket)
+
+
 def test_with_only_one_address_peers_get_different_ports(claimed, monkeypatch):
-    listen = addresses._listen
-    monkeypatch.setattr(addresses, "_listen", lambda host, port: listen(host, port) if host == "127.0.0.1" else None)
+    limit_addresses(monkeypatch, ["127.0.0.1"])
     first, second = claimed(50), claimed(50)
     found = places(first, 50) + places(second, 50)
     assert {host for host, _ in found} == {"127.0.0.1"}
@@ -83,6 +95,6 @@ def test_with_only_one_address_peers_get_different_ports(claimed, monkeypatch):
 
 
 def test_an_error_says_that_all_addresses_are_in_use(monkeypatch):
-    monkeypatch.setattr(addresses, "_listen", lambda host, port: None)
+    limit_addresses(monkeypatch, [])
     with pytest.raises(ConfigurationError, match=r"^network: "):
         claim(3)

@@ -1,10 +1,10 @@
 """A round of processes opens once, when all peers listen or after a timeout. Peers that stay silent are stopped."""
 
 import io
+import threading
 
 import pytest
 
-from p2p_labeldp.engines.processes import round_start as opening
 from p2p_labeldp.engines.processes.round_start import END_SECONDS, START_SECONDS, START_SECONDS_A_PEER, Opening
 from p2p_labeldp.events import Joined, Listening
 
@@ -14,6 +14,9 @@ class Timer:
 
     def __init__(self, seconds, call):
         self.seconds, self.call, self.cancelled = seconds, call, False
+
+    def start(self):
+        pass
 
     def cancel(self):
         self.cancelled = True
@@ -34,7 +37,7 @@ def opened(monkeypatch):
     """Returns the opening of a round with three peers and 7 s for silent ones, its learner, the timers and the calls to
     stop peers."""
     timers, gone, learner = [], [], Learner()
-    monkeypatch.setattr(opening, "_later", lambda *of: timers.append(Timer(*of)) or timers[-1])
+    monkeypatch.setattr(threading, "Timer", lambda *of: timers.append(Timer(*of)) or timers[-1])
 
     def make(patience=7.0):
         one = Opening(
