@@ -4,8 +4,8 @@ import math
 
 import numpy as np
 import pytest
-from mechanisms.scalar_values import ABSOLUTE, RELATIVE
 from scipy.stats import beta, chisquare
+from updates.mechanisms.scalar_values import ABSOLUTE, RELATIVE
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates.mechanisms.scalar import MAX_GRID_EPSILON, MAX_LEVELS, ScalarDP, ScalarRelDP
@@ -92,9 +92,10 @@ def test_samples_have_the_enumerated_distribution(mechanism):
     for radius in (0.0, 0.4 * mechanism.max_radius, 2.0 * mechanism.max_radius):
         probability, outputs = law(mechanism, radius)
         drawn = mechanism.privatise_many(np.full(n, radius), rng)
-        nearest = np.abs(drawn[:, None] - outputs).argmin(axis=1)
-        assert drawn == pytest.approx(outputs[nearest], rel=1e-9, abs=1e-12)
-        counts = np.bincount(nearest, minlength=len(outputs))
+        values, frequencies = np.unique(drawn, return_counts=True)
+        nearest = np.abs(values[:, None] - outputs).argmin(axis=1)
+        assert values == pytest.approx(outputs[nearest], rel=1e-9, abs=1e-12)
+        counts = np.bincount(nearest, weights=frequencies, minlength=len(outputs))
         assert chisquare(counts, probability * n).pvalue > 1e-6
 
 
