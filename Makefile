@@ -2,8 +2,11 @@ PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
 BASE ?= p2p-labeldp-base
+# One thread per process, because idle threads spin. Bytecode is saved, because the tests start Python hundreds of times.
+TESTING := OPENBLAS_NUM_THREADS=1 OMP_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
+WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
 
-.PHONY: help install versions demo docs check test test-oldest lint types soak soak-sites soak-containers clean
+.PHONY: help install versions demo docs check collect test test-oldest lint types soak soak-sites soak-containers clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -26,7 +29,7 @@ test-oldest:  ## the tests with the oldest releases that pyproject.toml allows, 
 	$(PYTHON) -m venv .venv-oldest
 	.venv-oldest/bin/pip install --quiet uv
 	.venv-oldest/bin/uv pip install --quiet --python .venv-oldest --resolution lowest-direct --editable '.[test]'
-	OPENBLAS_NUM_THREADS=1 .venv-oldest/bin/pytest -n 4 --dist loadfile -W default
+	$(TESTING) .venv-oldest/bin/pytest $(WORKERS) -W default
 
 demo: install  ## runs one round with 455 peer processes; about a minute
 	$(BIN)/p2p-labeldp run
@@ -43,10 +46,15 @@ types: install  ## mypy, strict
 	$(BIN)/mypy
 
 check: lint types  ## for contributors: style, types, and the quick tests of what changed since main; under two minutes
-	OPENBLAS_NUM_THREADS=1 $(BIN)/pytest -q -n 2 -m 'not processes' tests/compatibility/test_names.py $$($(BIN)/python tests/changed.py)
+	$(TESTING) $(BIN)/pytest -q -n 2 -m 'not processes' tests/compatibility/test_names.py $$($(BIN)/python tests/changed.py)
 
-test: lint types  ## style, types and all tests
-	OPENBLAS_NUM_THREADS=1 $(BIN)/pytest -n 4 --dist loadfile --no-loadscope-reorder
+# Compiles the tests once. Otherwise all workers would compile each file at the same time.
+collect: install
+	$(TESTING) $(BIN)/pytest --collect-only -qq > $(VENV)/collected.txt || { cat $(VENV)/collected.txt; false; }
+
+test: install  ## style, types and all tests
+	$(MAKE) --no-print-directory -j 2 types lint collect
+	$(TESTING) $(BIN)/pytest $(WORKERS)
 
 soak: install  ## kills real peers and learners 200 times during rounds; about 15 minutes
 	$(BIN)/python tests/network/killing.py --kills 200

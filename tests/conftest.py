@@ -20,6 +20,9 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("unhurried")
 
+# With the default of 700 new objects, collecting garbage takes nearly a tenth of the time of simulated rounds.
+gc.set_threshold(20_000)
+
 ON_BOTH_LOOPS = re.compile(r"(^|\.)network\.(over_http\.|test_host$)")
 
 
@@ -31,25 +34,11 @@ def pytest_asyncio_loop_factories(config, item):
     return {"one peer": asyncio.new_event_loop}
 
 
-FIRST = ("test_by_hand.py", "test_documents.py")
-"""Files that take minutes, mostly waiting for processes. Started last, they would keep one core busy alone."""
-
-
-def pytest_collection_modifyitems(items):
-    items.sort(key=lambda item: item.path.name not in FIRST)
-
-
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config, log):
-    """Spreads the documentation's pages over the workers. All other tests of a file share a worker, for their fixtures
-    (``--dist loadfile``)."""
-    from xdist.scheduler import LoadFileScheduling
+    from scheduling import WaitingOrComputing
 
-    class ByFileOrPage(LoadFileScheduling):
-        def _split_scope(self, nodeid):
-            return nodeid if "::test_commands_run[" in nodeid else super()._split_scope(nodeid)
-
-    return ByFileOrPage(config, log) if config.getvalue("dist") == "loadfile" else None
+    return WaitingOrComputing(config, log) if config.getvalue("dist") == "loadfile" else None
 
 
 @pytest.fixture(autouse=True, scope="module")

@@ -1,0 +1,43 @@
+"""Assigns test files to pytest's workers, so that the cores stay busy while real rounds wait for their deadlines.
+
+Two workers take the files that compute, and the other workers take those that mostly wait. A worker that has no file of
+its kind left takes the other kind. All tests of a file share a worker, because they share fixtures.
+"""
+
+from xdist.scheduler import LoadFileScheduling
+
+COMPUTING_WORKERS = 2
+
+WAITING = (
+    "cli/test_by_hand.py",
+    "network/test_peers.py",
+    "network/test_kills.py",
+    "network/test_ten_reports.py",
+    "network/test_faulty_answers.py",
+    "reports/dashboard/test_watched.py",
+    "sites/test_twenty.py",
+    "network/test_hosts.py",
+    "updates/engines/test_processes.py",
+    "network/test_capture.py",
+    "cli/test_shard.py",
+    "contracts/test_host_driver.py",
+    "network/test_tls.py",
+    "cli/output/test_logs.py",
+)
+"""Files that wait for 20 s or more, roughly the longest first."""
+
+LONG = ("test_documents.py", "network/test_processes.py")
+"""Files that compute for minutes. If they started last, one core would be idle at the end."""
+
+
+class WaitingOrComputing(LoadFileScheduling):
+    """Replaces xdist's scheduler for ``--dist loadfile``."""
+
+    def _assign_work_unit(self, node):
+        waiting, long = ([f"tests/{name}" for name in names] for names in (WAITING, LONG))
+        if self.nodes.index(node) < COMPUTING_WORKERS:
+            preferred = [*long, *(file for file in self.workqueue if file not in waiting), *waiting]
+        else:
+            preferred = [*waiting, *long, *self.workqueue]
+        self.workqueue.move_to_end(next(file for file in preferred if file in self.workqueue), last=False)
+        super()._assign_work_unit(node)
