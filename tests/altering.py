@@ -9,8 +9,12 @@ def altered(data: bytes, at: int = -1) -> bytes:
     return data[:at] + bytes([data[at] ^ 1]) + data[at + 1 :]
 
 
-@st.composite
-def damaged(draw, data: bytes, *, lines: tuple[bytes, ...] = ()) -> bytes:
+def choose(draw, values):
+    """Draws one of the values. Unlike ``sampled_from``, this builds no new strategy for each example."""
+    return values[draw(st.integers(0, len(values) - 1))]
+
+
+def damage(draw, data: bytes, *, lines: tuple[bytes, ...] = ()) -> bytes:
     """Returns the bytes with zero to three faults.
 
     Args:
@@ -21,7 +25,7 @@ def damaged(draw, data: bytes, *, lines: tuple[bytes, ...] = ()) -> bytes:
     wrongs = ["flip", "truncate", "extend", "insert", "repeat", *(["line"] if lines else [])]
     for _ in range(draw(st.integers(0, 3))):
         at = draw(st.integers(0, max(len(hurt) - 1, 0)))
-        match draw(st.sampled_from(wrongs)):
+        match choose(draw, wrongs):
             case "flip" if hurt:
                 hurt[at] ^= 1 << draw(st.integers(0, 7))
             case "truncate":
@@ -31,8 +35,11 @@ def damaged(draw, data: bytes, *, lines: tuple[bytes, ...] = ()) -> bytes:
             case "insert":
                 hurt[at:at] = draw(st.binary(min_size=1, max_size=5))
             case "repeat":
-                hurt[at:at] = hurt[at : at + draw(st.sampled_from([20, 200]))]
+                hurt[at:at] = hurt[at : at + choose(draw, [20, 200])]
             case "line":
                 start = hurt.find(b"\r\n") + 2
-                hurt[start:start] = draw(st.sampled_from(lines))
+                hurt[start:start] = choose(draw, lines)
     return bytes(hurt)
+
+
+damaged = st.composite(damage)

@@ -7,12 +7,14 @@ These imports take seconds of CPU time, for each of the many commands in the doc
 """
 
 import contextlib
+import gc
 import json
 import os
 import socket
 import sys
 
-LIBRARIES = ("dp_accounting", "joblib", "matplotlib.figure", "p2p_labeldp.cli", "pandas", "scipy.stats",
+LIBRARIES = ("aiohttp.web", "dp_accounting", "joblib", "matplotlib.figure", "networkx", "p2p_labeldp.cli",
+             "p2p_labeldp.engines.virtual", "p2p_labeldp.experiment", "pandas", "scipy.stats", "sklearn.cluster",
              "sklearn.datasets", "sklearn.linear_model", "sklearn.model_selection")  # fmt: skip
 LONGEST_REQUEST = 1 << 20  # bytes
 
@@ -23,6 +25,7 @@ def serve(path):
 
     for library in LIBRARIES:
         importlib.import_module(library)
+    gc.freeze()  # otherwise each fork visits, and so copies, all imported objects
     with socket.socket(socket.AF_UNIX) as listening:
         listening.bind(path)
         listening.listen()

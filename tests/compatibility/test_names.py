@@ -105,9 +105,20 @@ def test_every_setting_has_its_default_and_no_hash_changes():
     assert set(released) <= set(names.settings())
 
 
+IMPORT_EACH_FIRST = """
+import importlib, os, sys
+import msgspec, numpy.random  # once for all forks
+
+for module in sys.argv[1:]:
+    if os.fork() == 0:
+        importlib.import_module(module)
+        os._exit(0)
+    assert os.wait()[1] == 0, module
+"""
+
+
 @pytest.mark.parametrize("package", ["protocol.peer", "protocol.gossip"])
 def test_every_module_of_a_package_that_replaced_a_module_can_be_imported_first(package):
     found = importlib.import_module(f"p2p_labeldp.{package}")
-    for one in pkgutil.iter_modules(found.__path__):
-        command = [sys.executable, "-c", f"import {found.__name__}.{one.name}"]
-        assert subprocess.run(command, check=False).returncode == 0, one.name
+    modules = [f"{found.__name__}.{one.name}" for one in pkgutil.iter_modules(found.__path__)]
+    subprocess.run([sys.executable, "-c", IMPORT_EACH_FIRST, *modules], check=True)

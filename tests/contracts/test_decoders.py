@@ -14,7 +14,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from altering import damaged
+from altering import choose, damage
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -28,6 +28,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import effects, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol import stored_events as kept
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -39,6 +40,7 @@ PARTS = (m.Place, m.Contact)  # inside Digest and Offer
 NOT_READ = (m.Message,)  # a base
 KEPT = {one for one in vars(kept).values() if isinstance(one, type) and one.__module__ == kept.__name__}  # on disk
 EFFECTS = {effects.Address, *typing.get_args(effects.Effect)}  # from a machine to its host, in memory
+PIPED = {RoundParameters}  # from a launcher to its own learner process
 
 READ_ELSEWHERE = {
     "sites/invitation.py": "an invitation in a file of the user's; tests/sites/test_commands.py",
@@ -100,7 +102,7 @@ def struct_types():
             members = vars(importlib.import_module(module.name)).values()
             found |= {one for one in members if isinstance(one, type) and issubclass(one, msgspec.Struct)}
     ours = (protocol.__name__, updates.protocol.__name__)
-    return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS
+    return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS - PIPED
 
 
 def test_every_type_that_is_sent_has_a_decoder_tested_here():
@@ -166,7 +168,7 @@ def swapped(data, form, draw):
         )
     )
     tree = loads(data)
-    path = draw(st.sampled_from(sorted(leaves(tree), key=repr)))
+    path = choose(draw, sorted(leaves(tree), key=repr))
     if path and draw(st.booleans()):
         parent = tree
         for key in path[:-1]:
@@ -177,13 +179,13 @@ def swapped(data, form, draw):
             else parent[: path[-1]] + parent[path[-1] :] * 2
         )
         return dumps(with_other(tree, path[:-1], rest))
-    return dumps(with_other(tree, path, draw(st.sampled_from(ODD))))
+    return dumps(with_other(tree, path, choose(draw, ODD)))
 
 
 @st.composite
 def wrong(draw, case):
     """Returns the valid bytes or those of another value, usually with a fault."""
-    return draw(damaged(swapped(case.valid, case.form, draw) if draw(st.booleans()) else case.valid))
+    return damage(draw, swapped(case.valid, case.form, draw) if draw(st.booleans()) else case.valid)
 
 
 HEADS = [b"\xdd", b"\xdf", b"\xc6", b"\xdb", b"\xc9"]  # array, map, bytes, text, extension of four bytes' length
@@ -218,11 +220,13 @@ def test_any_bytes_are_a_value_or_a_refusal(name, data):
 
 
 @pytest.mark.parametrize("name", DECODERS)
-@settings(max_examples=120)
-@given(data=st.data())
-def test_damaged_bytes_are_a_value_or_a_refusal(name, data):
-    case = DECODERS[name]
-    comes_to(case, data.draw(wrong(case)))
+def test_damaged_bytes_are_a_value_or_a_refusal(name):
+    @settings(max_examples=120)
+    @given(data=wrong(DECODERS[name]))
+    def decode(data):
+        comes_to(DECODERS[name], data)
+
+    decode()
 
 
 @pytest.mark.parametrize("name", DECODERS)

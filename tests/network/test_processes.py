@@ -7,6 +7,7 @@ import collections
 import contextlib
 import dataclasses
 import math
+import multiprocessing
 import os
 import re
 import signal
@@ -24,6 +25,7 @@ from contracts.engines import accuracy, on_arrays
 from scipy.stats import chi2
 
 from p2p_labeldp import events as facts
+from p2p_labeldp.cli.app import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
@@ -125,12 +127,18 @@ def processes_of(launcher_pid):
 
 
 def started(*, peers=60):
-    """A launcher in a process of its own, early in a round of ``peers`` processes."""
-    command = [sys.executable, "-m", "p2p_labeldp", "run", "--quiet", "--set", "data.name=synthetic"]
+    """Starts ``run`` with ``peers`` processes, in a fork of a server that has done the slow imports."""
+    command = ["run", "--quiet", "--set", "data.name=synthetic"]
     settings = (f"data.peers={peers}", "clusters.count=2", "clusters.minimum_size=5", "exchange.deadlines.join=30")
     for setting in settings:
         command += ["--set", setting]
-    return subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    forks = multiprocessing.get_context("forkserver")
+    forks.set_forkserver_preload(
+        [main.__module__, launcher.__name__, "networkx", "sklearn.cluster", "sklearn.datasets"]
+    )
+    run = forks.Process(target=main, args=(command,))
+    run.start()
+    return run
 
 
 LOOK_SECONDS = 0.05
@@ -151,12 +159,13 @@ def test_no_process_is_left_two_seconds_after_the_launcher_is_ended(number, at_l
     run = started()
     try:
         wait_for(lambda: len(processes_of(run.pid)) >= at_least, seconds=300)
-        run.send_signal(number)
-        run.wait(60)
+        os.kill(run.pid, number)
+        run.join(60)
+        assert not run.is_alive()
         wait_for(lambda: not processes_of(run.pid), seconds=2)
     finally:
         run.kill()
-        run.wait()
+        run.join()
 
 
 MARK = b"\x3f\xe0MARK"  # the first six bytes of a number near 1/2; the last two number the peer
@@ -261,6 +270,7 @@ def test_peers_packed_into_processes_have_the_same_transcript(study_of, packed):
 
 
 WARM_FORKS = r"""
+import multiprocessing
 import os
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network import zygote

@@ -255,11 +255,12 @@ def test_9_two_seconds_after_the_launcher_is_killed_no_peer_runs_and_a_new_start
         try:
             wait_for(lambda run=run: len(processes_of(run.pid)) >= at_least, seconds=300)
             run.kill()
-            run.wait(60)
+            run.join(60)
+            assert not run.is_alive()
             wait_for(lambda run=run: not processes_of(run.pid), seconds=2)
         finally:
             run.kill()
-            run.wait()
+            run.join()
 
 
 # -- 10: SIGTERM while a viewer is connected --------------------------------------------------------------------------

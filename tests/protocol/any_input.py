@@ -20,6 +20,7 @@ from p2p_labeldp.protocol.effects import Observed, Persist, Send
 from p2p_labeldp.protocol.machine import StateMachine
 from protocol.little_round import keys
 
+PLAIN = (bytes, int, float, types.NoneType, str, Enum)
 OPAQUE = (Keys, types.ModuleType)
 MOMENTS = 1.0, 10.0, 18.0, 20.0, 22.0, 25.0, 33.0, 36.0, 41.0  # of a round of 16, 24, 32 and 40 s
 MESSAGE_SENDERS = st.integers(1, 9)  # five members, and peers outside the roster
@@ -27,9 +28,9 @@ MESSAGE_SENDERS = st.integers(1, 9)  # five members, and peers outside the roste
 
 def snapshot(value, known=None):
     """Returns the whole state of a state machine, with nested objects, as a value that can be compared."""
-    known = {} if known is None else known
-    if value is None or isinstance(value, int | float | str | bytes | Enum):
+    if isinstance(value, PLAIN):
         return value
+    known = {} if known is None else known
     if isinstance(value, OPAQUE) or id(value) in known:
         return type(value).__name__
     if isinstance(value, random.Random):

@@ -20,11 +20,11 @@ from p2p_labeldp.randomness import Replay
 BUGS = {}
 SHOWN_BY = {
     "other_roster_answered": ("any", 40),
-    "old_round_accepted": ("any", 68),
+    "old_round_accepted": ("any", 100),
     "roster_unchecked": ("any", 28),
     "known_peers_may_be_left_out": ("any", 23),
     "two_flips_after_a_restart": ("any", 24),
-    "restart_forgets_the_ask": ("any", 47),
+    "restart_forgets_the_ask": ("any", 299),
     "receipt_not_checked": ("any", 52),
     "stopped_and_ready": ("stops", 1),
     "timers_ring_after_messages": ("stops", 7),

@@ -83,11 +83,13 @@ def test_an_impossible_rate_is_rejected_with_its_field(field, wrong):
 
 def refusals(scene, *, sender_rate=SENDER_RATE, total_rate=TOTAL_RATE, learners_rate=LEARNERS_RATE):
     """Counts the requests of a round that servers with these rates would have refused."""
-    found, senders, totals = 0, {}, {}
+    recipients = {to for _, _, to, _, _ in scene.traffic}
+    totals = {to: Limiter(learners_rate if to == scene.learner else total_rate, capacity=1) for to in recipients}
+    senders = {to: Limiter(sender_rate) for to in recipients}
+    found = 0
     for now, sender, to, _, _ in sorted(scene.traffic, key=lambda said: said[0]):
-        rate = learners_rate if to == scene.learner else total_rate
-        found += totals.setdefault(to, Limiter(rate, capacity=1)).charge(b"", now) > 0
-        found += senders.setdefault(to, Limiter(sender_rate)).charge(sender, now) > 0
+        found += totals[to].charge(b"", now) > 0
+        found += senders[to].charge(sender, now) > 0
     return found
 
 

@@ -6,7 +6,6 @@ import msgspec
 import numpy as np
 import pytest
 from altering import altered
-from updates.engines.little_study import TERMS
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
@@ -14,6 +13,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
 from p2p_labeldp.updates.engines.learner import _averager
+from updates.engines.little_study import TERMS
 
 KEYS = Keys(b"\x22" * 32)
 

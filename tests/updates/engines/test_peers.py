@@ -4,7 +4,6 @@ import asyncio
 
 import msgspec
 import pytest
-from updates.engines.little_study import TERMS, study
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Ended, Outcome, Reason, Rejected
@@ -13,6 +12,7 @@ from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.updates.engines import peers
 from p2p_labeldp.updates.engines.interface import specs_of
 from p2p_labeldp.updates.protocol.manifest import sign_manifest
+from updates.engines.little_study import TERMS, study
 
 LEARNER, RUN = Keys(b"L" * 32), Keys(b"R" * 32)
 

@@ -9,7 +9,6 @@ import sys
 import msgspec
 import pytest
 from free_ports import free_ports
-from updates.engines.little_study import LABELS, TERMS, study
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.crypto.keys import Keys
@@ -19,6 +18,7 @@ from p2p_labeldp.updates.engines import launcher, virtual
 from p2p_labeldp.updates.engines.interface import TrainedModel, specs_of
 from p2p_labeldp.updates.engines.learner import Order
 from p2p_labeldp.updates.engines.peers import run_contributors
+from updates.engines.little_study import LABELS, TERMS, study
 
 pytestmark = pytest.mark.processes
 

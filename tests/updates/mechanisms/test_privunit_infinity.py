@@ -188,7 +188,7 @@ def test_the_local_guarantee_holds_on_samples_and_overspending_is_caught(claim, 
 def test_the_largest_dimension_is_drawn():
     mechanism = PrivUnitInfinity.calibrated(dimension=4_000_000, epsilon=100.0)
     z = mechanism.privatise(np.ones(4_000_000, dtype=np.float32), np.random.default_rng(4))
-    assert np.abs(z) == pytest.approx(mechanism.output_norm, rel=1e-14)
+    assert np.unique(np.abs(z)) == pytest.approx(mechanism.output_norm, rel=1e-14)
     assert int((z > 0).sum()) >= mechanism.threshold_agreements  # with this seed p came up
 
 

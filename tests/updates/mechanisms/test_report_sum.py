@@ -46,24 +46,29 @@ def exact():
     return drawn("exact")
 
 
-def test_the_gaussian_has_the_first_two_moments_of_drawn_reports(exact):
-    assert furthest(exact, drawn("moments", seed=4)) < LIMIT
+@pytest.fixture(scope="module")
+def gaussian():
+    return drawn("moments", seed=4)
 
 
-def test_the_comparison_detects_a_gaussian_with_a_fifth_less_noise(exact):
+def test_the_gaussian_has_the_first_two_moments_of_drawn_reports(exact, gaussian):
+    assert furthest(exact, gaussian) < LIMIT
+
+
+def test_the_comparison_detects_a_gaussian_with_a_fifth_less_noise(exact, gaussian):
     """Control: shows that the test above can detect a difference."""
     mean = exact.mean(0)
-    assert furthest(exact, mean + 0.8 * (drawn("moments", seed=4) - mean)) > LIMIT
+    assert furthest(exact, mean + 0.8 * (gaussian - mean)) > LIMIT
 
 
-def test_a_projection_that_shrinks_has_the_same_moments_in_both():
+def test_a_projection_that_shrinks_has_the_same_moments_in_both(gaussian):
     shrinking = 0.4 * RHO
     one = drawn("exact", projection=shrinking, draws=DRAWS)
     assert furthest(one, drawn("moments", projection=shrinking, draws=DRAWS, seed=4)) < LIMIT
-    assert furthest(one, drawn("moments", draws=DRAWS, seed=4)) > LIMIT
+    assert furthest(one, gaussian) > LIMIT
 
 
-def test_the_mean_of_the_sum_is_the_sum_of_the_updates_clipped_as_whole_vectors(exact):
+def test_the_mean_of_the_sum_is_the_sum_of_the_updates_clipped_as_whole_vectors(exact, gaussian):
     long = UPDATES[1] * 2.0 / np.linalg.norm(UPDATES[1])
     expected = UPDATES[0] + long
     off = np.abs(exact.mean(0) - expected) / (exact.std(0) / math.sqrt(DRAWS))

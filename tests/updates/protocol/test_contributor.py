@@ -107,8 +107,9 @@ def test_a_zero_update_is_released_like_any_other():
         return box_in(first_box(contributor(of=EVERYBODY, compute=compute)), of=EVERYBODY)[1]
 
     assert np.isfinite(box(np.zeros_like)).all()
+    mechanism = EVERYBODY.mechanism
     draws = [
-        EVERYBODY.mechanism.privatise(np.zeros(3), randomness.replay(i, 0).update_generator(round_id=b"", number=0))
+        mechanism.privatise(np.zeros(3), randomness.replay(i, 0).update_generator(round_id=b"", number=0))
         for i in range(4000)
     ]
     deviation = np.std(draws, axis=0) / 4000**0.5
