@@ -20,9 +20,6 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("unhurried")
 
-# With the default of 700 new objects, collecting garbage takes nearly a tenth of the time of simulated rounds.
-gc.set_threshold(20_000)
-
 ON_BOTH_LOOPS = re.compile(r"(^|\.)network\.(over_http\.|test_host$)")
 
 
