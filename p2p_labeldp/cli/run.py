@@ -16,6 +16,10 @@ from p2p_labeldp.cli.output import table_notes
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 YOUNG_OBJECTS = 20_000  # between garbage collections
+FEW_REPORTS = (
+    "note: most peers did not report. If other programs kept this computer busy, peers missed their deadlines;"
+    " --engine virtual runs the same round at any load"
+)
 
 HELP = """Run one round and train on its reports.
 
@@ -155,6 +159,8 @@ def command(
         typer.echo(result.to_json(done.result))
     else:
         result_table.show(done.result, title=f"{about.title} on the {engine} engine", file=sys.stdout)
+    if not quiet and engine == "processes" and 2 * done.result.outcomes.get("reported", 0) < done.result.peers:
+        typer.echo(FEW_REPORTS, err=True)
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)
     if out is not None and about.own and not quiet:

@@ -241,7 +241,9 @@ def verify_request(
     claim, public, signature = _claim(headers)
     params, created, expires, nonce = claim[1], int(claim[2]), int(claim[3]), bytes.fromhex(claim[4])
     if not 0 < expires - created <= VALIDITY_SECONDS:
-        raise AuthenticationFailed(f"valid for {expires - created} s; 1 to {VALIDITY_SECONDS} are accepted")
+        raise AuthenticationFailed(
+            f"the signature is valid for {expires - created} s; 1 to {VALIDITY_SECONDS} are accepted"
+        )
     digest, content_type, to = _common(headers, body, recipient)
     base = signature_base(REQUEST_COMPONENTS, (method, authority, path, digest, content_type, to), params)
     verify(public, signature, base)

@@ -71,7 +71,7 @@ def verify(public: bytes, signature: bytes, message: bytes) -> None:
     """
     # The Python binding does not check the lengths.
     if len(public) != PUBLIC_BYTES or len(signature) != SIGNATURE_BYTES:
-        raise AuthenticationFailed(f"key of {len(public)} bytes, signature of {len(signature)}")
+        raise AuthenticationFailed(f"wrong length: key of {len(public)} bytes, signature of {len(signature)}")
     try:
         crypto_sign_open(signature + message, public)
     except BadSignatureError as error:

@@ -243,10 +243,14 @@ def check_proposal(proposal: Proposal, *, terms: RoundParameters, keys: Keys) ->
         raise ConfigurationError("the round key next to the manifest belongs to another round", field="--manifest")
     elapsed = time.time() - manifest.opened
     last = manifest.newcomers_until
-    if not -ALLOWED_SKEW_SECONDS <= elapsed < last:
-        useless = "" if elapsed < last else "; delete the round key next to the old manifest"
+    if elapsed < -ALLOWED_SKEW_SECONDS:
         raise ConfigurationError(
-            f"created {elapsed:.0f} s ago, but peers must join within {last:.0f} s; create a new manifest{useless}",
+            f"dated {-elapsed:.0f} s in the future; correct the clocks and create a new manifest", field="--manifest"
+        )
+    if elapsed >= last:
+        raise ConfigurationError(
+            f"created {elapsed:.0f} s ago, but peers must join within {last:.0f} s; create a new manifest; delete the"
+            " round key next to the old manifest",
             field="--manifest",
         )
     return manifest

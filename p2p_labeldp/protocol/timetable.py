@@ -85,12 +85,12 @@ def open_timetable(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest) ->
     try:
         found = decode_payload(signed.payload, _decoder)
     except ConfigurationError as exc:
-        raise MalformedMessage(f"a timetable of impossible times: {exc}") from exc
+        raise MalformedMessage(f"the timetable has invalid deadlines: {exc}") from exc
     if found.round_id != opened.round_id:
-        raise MalformedMessage("a timetable of another round")
+        raise MalformedMessage("the timetable is for another round")
     ends, latest = found.ends, opened.manifest.deadlines
     if ends.exchange > latest.exchange or ends.closing > latest.closing or ends.report > latest.report:
-        raise MalformedMessage("a timetable that is later than its manifest")
+        raise MalformedMessage("the timetable ends a phase later than the manifest does")
     return ends
 
 

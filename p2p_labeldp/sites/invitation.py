@@ -120,7 +120,9 @@ def opened(text: str) -> Invitation:
             field=FIELD,
         )
     study, added = _converted(tree, Study), _converted(more, Added)
-    if len(added.relays) != len(study.relays) or added.learner in (*added.relays, signed.peer_id.hex()):
+    if len(added.relays) != len(study.relays):
+        raise ConfigurationError("the invitation does not have one id for each relay; ask for a new one", field=FIELD)
+    if added.learner in (*added.relays, signed.peer_id.hex()):
         raise ConfigurationError(
             "the learner's key is also that of the office or a relay; the learner must be a separate party",
             field="learner.id",

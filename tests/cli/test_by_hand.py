@@ -147,7 +147,7 @@ def signed(tmp_path, capsys):
             "--manifest: differs from the configuration in target_epsilon;",
         ),
         ({"later": 58.0}, "within 58 s; create a new manifest; delete the round key next to the old manifest\n"),
-        ({"later": -90.0}, "s ago, but peers must join within 58 s; create a new manifest\n"),
+        ({"later": -90.0}, "s in the future; correct the clocks and create a new manifest\n"),
         ({"round-key": "00" * 32}, "--manifest: the round key next to the manifest belongs to another round"),
         ({"round-key": "none"}, "is not a round key"),
     ],

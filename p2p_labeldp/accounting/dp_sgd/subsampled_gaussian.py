@@ -131,6 +131,8 @@ def noise_for(
 def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     """Returns a noise multiplier at which the decreasing function ``spent`` is 99.8% to 100% of ``epsilon``.
 
+    The multiplier is at least ``LEAST_NOISE``, at which ``spent`` can be lower.
+
     Raises:
         ConfigurationError: No multiplier up to 1000 meets the target.
     """
@@ -139,8 +141,8 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     low, high = LEAST_NOISE, 1.0
     at_low, at_high = math.inf, spent(high)
     while at_high > epsilon:
-        low, at_low, high = high, at_high, 2 * high
-        if high > MOST_NOISE:
+        low, at_low, high = high, at_high, min(2 * high, MOST_NOISE)
+        if low >= MOST_NOISE:
             raise ConfigurationError(f"{epsilon} given; this delta needs a larger epsilon", field="epsilon")
         at_high = spent(high)
     while at_high < epsilon * (1 - PRECISION) and high > low * (1 + 1e-6):

@@ -109,7 +109,7 @@ async def post(
     except aiohttp.ClientError as exc:
         if isinstance(exc, OSError):
             raise
-        raise Unreadable(f"no HTTP response: {exc or type(exc).__name__}") from exc
+        raise Unreadable(f"no HTTP response: {str(exc) or type(exc).__name__}") from exc
 
 
 async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:

@@ -105,7 +105,7 @@ class Adder:
             case Shares() if self.step is Step.OPENING:
                 self._take_shares(place, reply)
             case _:
-                raise MalformedMessage(f"{type(reply).__name__} while {self.step.name.lower()}")
+                raise MalformedMessage(f"{type(reply).__name__} is not expected while {self.step.name.lower()}")
 
     def end_step(self) -> None:
         """Goes on with the members that have replied, or fails if they are too few."""
@@ -152,7 +152,7 @@ class Adder:
             at = (SEED if dealer in self.reports else MASK_KEY) * self.terms.group.size + place
             if lists.digest(piece(shares, index, SHARE_BYTES)) != piece(deal.share_digests, at, DIGEST_BYTES):
                 name = self.terms.members[dealer].hex()[:16]
-                raise MalformedMessage(f"its share of member {name} does not have the digest that this member stated")
+                raise MalformedMessage(f"the share of member {name}'s secret does not match that member's digest")
         self._shares[place] = shares
         if len(self._shares) == self.terms.group.quorum:
             self.waiting.clear()

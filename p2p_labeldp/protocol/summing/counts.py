@@ -50,7 +50,9 @@ def terms_of(opened: OpenedManifest, *, roster: bytes, members: tuple[bytes, ...
     mechanism = mechanism_of(opened)
     length = len(clusters_of(opened, 0)) * mechanism.numbers
     if length > MAX_NUMBERS:
-        raise ConfigurationError(f"{length} counts follow; a group adds up at most {MAX_NUMBERS}", field="clusters")
+        raise ConfigurationError(
+            f"the clusters and classes need {length} counts; a group adds up at most {MAX_NUMBERS}", field="clusters"
+        )
     return SumTerms(
         round_id=opened.round_id,
         roster=roster,

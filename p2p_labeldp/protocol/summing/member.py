@@ -158,7 +158,7 @@ class Member:
 
     def _check_minimum(self, listed: int) -> None:
         if listed < self.terms.group.minimum:
-            raise RosterMismatch(f"the list has {listed} members; the noise needs {self.terms.group.minimum}")
+            raise RosterMismatch(f"the list has {listed} members; enough noise takes {self.terms.group.minimum}")
 
     def _check_quorum(self, confirmed: int) -> None:
         if confirmed < self.terms.group.quorum:

@@ -6,7 +6,7 @@ import pytest
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.accounting.dp_sgd import subsampled_gaussian as subsampled
-from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian, noise_for
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian, least_noise, noise_for
 from p2p_labeldp.errors import ConfigurationError
 
 TRAINING = SubsampledGaussian(noise_multiplier=1.0, sampling_probability=0.01, steps=1000)
@@ -73,3 +73,9 @@ def test_many_steps_are_not_called_more_private_than_the_exact_mechanism_is(monk
         monkeypatch.setattr(subsampled, "CONVOLUTION_ERROR", 0.0)
         rounding = steps.pld_epsilon(delta, relation="add_or_remove")  # below with AVX-512, above without
         assert rounding != pytest.approx(exact, rel=0.01)
+
+
+def test_the_search_for_noise_reaches_its_stated_limit():
+    assert 999 <= least_noise(lambda noise: 999 / noise, 1.0) <= 1000
+    with pytest.raises(ConfigurationError, match="needs a larger epsilon"):
+        least_noise(lambda noise: 1001 / noise, 1.0)
