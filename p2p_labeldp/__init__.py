@@ -6,16 +6,17 @@ trains on these reports.
 
 The folders, from the bottom up; a module imports only from the lines above its own:
 
-- ``errors``, ``json_text``: exceptions and range checks; JSON with infinity
-- ``labels``, ``randomness``, ``events``: classes and examples; all random numbers; everything that a round records
-- ``config``, ``crypto``, ``mechanisms``: configuration files; keys, signatures, encryption; mechanisms for labels
-- ``data``, ``accounting``, ``learning``, ``auditing``: data sets and users' tables; upper bounds of epsilon; models;
-  lower bounds of epsilon from observed rounds
+- ``errors``: exceptions and range checks
+- ``randomness``, ``events``: all random numbers; everything that a round records
+- ``config``, ``crypto``, ``data``, ``mechanisms``: configuration files; keys, signatures, encryption; examples, data
+  sets and users' tables; mechanisms for labels
+- ``accounting``, ``learning``, ``auditing``: upper bounds of epsilon; models; lower bounds of epsilon from observed
+  rounds
 - ``protocol``: the state machines of peers and learner, without I/O
 - ``network``: sockets, clocks and disks
 - ``engines``, ``results``: three ways to run a round; its result and signed statement
 - ``experiment``, ``updates``: from a configuration to a result; the whole pipeline of private model updates
-- ``reports``: tables, plots, the HTML report, the dashboard
+- ``reports``, ``sites``: tables, plots, the HTML report, the dashboard; a study among organisations
 - ``studies``, ``deployment``: the Python functions, comparing and measuring; files for containers
 - ``cli``: the commands
 
@@ -25,11 +26,13 @@ Importing the package is cheap: the names below are imported when they are first
 from __future__ import annotations
 
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp import _old_names as _old_names  # lets old import paths work
 
+TYPE_CHECKING = False  # importing `typing` would take longer than importing this package
 if TYPE_CHECKING:
+    from typing import Any
+
     from p2p_labeldp.accounting.planning import RosterPlan, plan_roster, roster_epsilon
     from p2p_labeldp.config import Config, load
     from p2p_labeldp.errors import ConfigurationError, LabelDPError

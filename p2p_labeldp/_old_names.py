@@ -8,12 +8,16 @@ from __future__ import annotations
 
 import importlib
 import sys
-from collections.abc import Sequence
-from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
-from importlib.util import find_spec
-from types import CodeType, ModuleType
-from typing import Any
+
+TYPE_CHECKING = False  # every import of the package runs this module, and these imports would take 30 ms
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from importlib.abc import Loader
+    from types import CodeType, ModuleType
+    from typing import Any
+else:
+    Loader = object
 
 PACKAGE = "p2p_labeldp"
 
@@ -68,7 +72,7 @@ MODULES = {
     "datasets.images": "data.datasets.images",
     "datasets.small": "data.datasets.bundled",
     "datasets.split": "data.datasets.split",
-    "engine_source": "studies.measuring.population_source",
+    "engine_source": "engines.population_source",
     "experiment.deployed": "experiment.deployed_learner",
     "experiment.keeping": "experiment.running",
     "experiment.learning": "experiment.training",
@@ -81,7 +85,9 @@ MODULES = {
     "federated.ledgers": "updates.guarantees",
     "federated.population": "updates.engines.population",
     "federated.result": "updates.result",
+    "json_text": "results.json_text",
     "keyed_stream": "randomness.keyed_stream",
+    "labels": "data.labels",
     "learning.dpsgd": "learning.dp_sgd",
     "learning.local_update": "updates.models.local_update",
     "learning.models": "updates.models.regression",
@@ -150,7 +156,7 @@ MODULES = {
     "network.transport": "protocol.address",
     "network.virtual": "engines.virtual",
     "network.zygote": "engines.processes.zygote",
-    "network_source": "studies.measuring.peer_source",
+    "network_source": "engines.peer_source",
     "own_mechanism": "studies.measuring.own_mechanism",
     "owndata": "data.user_tables",
     "owndata.classes": "data.user_tables.label_column",
@@ -194,10 +200,12 @@ MODULES = {
     "reports.dashboard.closing": "reports.dashboard.final_result",
     "reports.drawing": "reports.html.svg_charts",
     "reports.figures": "reports.html.figures",
-    "reports.kept_run": "reports.html.saved_run",
+    "reports.html.privacy_curves": "results.privacy_curves",
+    "reports.html.saved_run": "results.saved_run",
+    "reports.kept_run": "results.saved_run",
     "reports.markup": "reports.html.markup",
     "reports.page": "reports.html.page",
-    "reports.profiles": "reports.html.privacy_curves",
+    "reports.profiles": "results.privacy_curves",
     "reports.sections": "reports.html.sections",
     "reports.style": "reports.html.style",
     "reports.table": "reports.terminal.result_table",
@@ -213,13 +221,15 @@ MODULES = {
     "statement.reading": "results.statement.untrusted_files",
     "statement.signed": "results.statement.evidence_checks",
     "statement.verifying": "results.statement.verification",
+    "studies.measuring.peer_source": "engines.peer_source",
+    "studies.measuring.population_source": "engines.population_source",
     "suggestion": "experiment.suggested_clusters",
     "topology": "data.topology",
 }
 """Old path of a module: its new path."""
 
 STARTED = {"network.learner_process": "engines.processes.learner"}
-"""Modules that ``python -m`` starts elsewhere than where their names went."""
+"""Maps an old path to the module that ``python -m`` starts, where that differs from the entry in ``MODULES``."""
 
 DEFINITIONS: dict[str, dict[str, str]] = {
     "accounting.planning": {
@@ -232,6 +242,9 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "attack_dictionary": "updates.reconstruction_attack",
         "attack_direction": "updates.reconstruction_attack",
     },
+    "cli.account_reconstruction": {
+        "MAX_WORK": "updates.attack_summary",
+    },
     "cli.audit": {
         "MAX_CLUSTER_SIZE": "studies.arguments:MAX_AUDITED_SIZE",
         "MAX_TRIALS": "studies.arguments",
@@ -241,6 +254,13 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     },
     "cli.peer": {
         "address_of": "cli.options.peer_address",
+    },
+    "engines.fault_simulation.scenario": {
+        "AFTERWARDS": "engines.fault_simulation.scenario_run",
+        "AGAIN_SECONDS": "engines.fault_simulation.scenario_run",
+        "Play": "engines.fault_simulation.scenario_run",
+        "ScenarioRun": "engines.fault_simulation.scenario_run",
+        "play": "engines.fault_simulation.scenario_run",
     },
     "engines.interface": {
         "Collected": "protocol.round_outcome",
@@ -254,6 +274,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "engines.processes.event_pipe": {
         "PATIENT": "engines.processes.event_pipe:DELAYED",
     },
+    "learning.erm": {"majority": "data.datasets.split"},
     "network.http.connection_limit": {
         "Place": "network.http.connection_limit:HostPort",
     },
@@ -276,12 +297,27 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "protocol.peer.update_ledger": {
         "UpdatePolicy": "updates.protocol.policy",
     },
+    "protocol.report": {
+        "OpenedReport": "protocol.report:AcceptedReport",
+    },
+    "protocol.round_outcome": {
+        "CollectedReport": "protocol.report:AcceptedReport",
+    },
     "reports.html.figures": {
         "RIGHT": "reports.html.figures:CORRECT",
     },
     "reports.terminal.result_table": {
         "digits_up": "reports.rounding",
         "places_up": "reports.rounding",
+    },
+    "results.central_mechanisms": {
+        "CentralRelease": "experiment.central_release",
+        "Play": "experiment.central_release",
+        "play": "experiment.central_release",
+    },
+    "results.feature_sums": {
+        "model_labels": "experiment.central_release",
+        "weights": "experiment.central_release",
     },
     "results.result": {
         "CLAIM": "results.run_directory",
@@ -292,8 +328,8 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "ARGUMENTS": "studies.arguments",
     },
 }
-"""Definitions that left a module: for each module, by its new path, their names and new modules, with ``:NAME`` if the
-name is new too."""
+"""Moved definitions, as {current path of the former module: {name: new module}}. If a definition was also renamed,
+``:NEW_NAME`` follows the new module."""
 
 RENAMED = {
     "Address": "Where",
@@ -341,13 +377,17 @@ RENAMED = {
     "TrafficCount": "Traffic",
     "UserTable": "OwnTable",
     "Verification": "Verdict",
+    "VirtualParty": "Machine",
     "arrange": "tell",
+    "binomial_distribution": "binomial_law",
     "draw_rare_events": "tosses",
+    "flipped_distribution": "flipped_law",
     "occupancy_distribution": "occupancy_law",
+    "ones_distribution": "ones_law",
     "parse_adversary": "parse_party",
     "renaming_field": "naming",
 }
-"""New name of a class or function: its old name. Every module that has the new name also gives the old one."""
+"""Maps the new name of a class or function to its old name. Every module with the new name also exports the old."""
 
 REPLACED = {
     "protocol.gossip": "protocol.gossip.record_set",
@@ -355,11 +395,11 @@ REPLACED = {
     "results": "results.result",
     "studies": "studies.notebook",
 }
-"""Modules whose old path now is a package, which gives their names too."""
+"""Maps an old module path that is now a package to the moved module. The package also exports that module's names."""
 
 
-class _OldPaths(MetaPathFinder, Loader):
-    """Finds a module under its old path, and gives the module under the new one."""
+class _OldPaths(Loader):
+    """Finds a module under its old path, and returns the module that is at the new path."""
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
@@ -395,13 +435,15 @@ class _OldPaths(MetaPathFinder, Loader):
 
     def get_code(self, name: str) -> CodeType | None:
         """Returns what ``python -m`` runs."""
+        from importlib.util import find_spec
+
         short = name.removeprefix(f"{PACKAGE}.")
         spec = find_spec(f"{PACKAGE}.{STARTED[short]}" if short in STARTED else _new_path(name))
         return spec.loader.get_code(spec.name) if spec else None  # type: ignore[union-attr]  # a source file has it
 
 
 class _WithOldNames(Loader):
-    """Loads a module, and lets it also give old names and the definitions that have left it."""
+    """Loads a module, and keeps its renamed and moved definitions available there under their old names."""
 
     def __init__(self, loader: Any) -> None:
         self._loader = loader
@@ -441,7 +483,7 @@ class _WithOldNames(Loader):
                 names["__all__"] = [*names["__all__"], RENAMED[new]]
 
 
-class _OldPathsInMovedPackages(MetaPathFinder):
+class _OldPathsInMovedPackages:
     """Finds ``new_package.old_module``, which is what ``from old_package import old_module`` asks for."""
 
     def find_spec(

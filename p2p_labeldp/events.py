@@ -73,7 +73,7 @@ class Listening(Event, frozen=True, tag=True):
 
 
 class Opened(Event, frozen=True, tag=True):
-    """The learner opened the round. ``id`` is its id, as in ``Joined``.
+    """The learner opened the round. ``id`` is the first ``SHORT_ID`` hex digits of the learner's id.
 
     ``deadlines`` are the ends of the phases join, exchange, closing and report, in seconds after the opening.
     """
@@ -98,7 +98,8 @@ class Met(Event, frozen=True, tag=True):
 
 
 class Gathered(Event, frozen=True, tag=True):
-    """Number of valid records of its cluster that the peer has half a gossip period before the join deadline."""
+    """Number of valid peer records that the peer holds for its cluster, counted half a gossip period before the join
+    deadline."""
 
     cluster: int
     records: int
@@ -167,10 +168,10 @@ class Ready(Event, frozen=True, tag=True):
 
 
 class Tallied(Event, frozen=True, tag=True):
-    """The ready records that the peer had at the closing deadline, and which of them say that the sender holds an
-    answer.
+    """Ready records that the peer had received by the closing deadline.
 
-    Each has one bit per member, in the order of the roster, starting with the lowest bit of the first byte.
+    ``ready`` marks the members whose record arrived, and ``holding`` those whose record says that they hold an answer.
+    Both fields have one bit per member, in roster order, starting with the lowest bit of the first byte.
     """
 
     ready: bytes
@@ -192,7 +193,10 @@ class Accepted(Event, frozen=True, tag=True):
 
 
 class Counted(Event, frozen=True, tag=True):
-    """The learner got the noisy count of each class in a cluster of which ``members`` were summed."""
+    """The learner received the noisy count of each class in a cluster.
+
+    ``members`` is the number of members in the sum.
+    """
 
     cluster: int
     members: int
@@ -244,8 +248,9 @@ class Averaged(Event, frozen=True, tag=True):
 
 
 class Exchanged(Event, frozen=True, tag=True):
-    """The peer sent a request to the party ``to`` (first digits of its id) at ``at``, and it ended later, with or
-    without a reply.
+    """The peer sent a request at time ``at`` to the party whose id starts with ``to``.
+
+    The event is recorded when the request ends, with or without a reply.
 
     ``sent`` and ``received`` are the sizes of the two bodies in bytes; ``received`` is 0 without a reply. ``about`` is
     the kind of request. Requests for the manifest are not recorded, because they come before the round.
@@ -306,12 +311,12 @@ def decode(line: bytes) -> AnyFact:
     """Parses a line that ``encode`` wrote.
 
     Raises:
-        ConfigurationError: The line is no event.
+        ConfigurationError: The line is not a valid event.
     """
     try:
         return _decoder.decode(line)
     except (ValueError, RecursionError) as exc:  # msgspec's errors are ValueErrors
-        raise ConfigurationError(f"no event of a run: {exc}", field="facts.jsonl") from exc
+        raise ConfigurationError(f"a line is not a valid event: {exc}", field="facts.jsonl") from exc
 
 
 def transcript(facts: Iterable[Event]) -> list[bytes]:

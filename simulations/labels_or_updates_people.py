@@ -44,7 +44,7 @@ class World:
     Args:
         name: "synthetic", or the name of a data set.
         people: n.
-        dimension: d.
+        dimension: Number of coordinates, d.
     """
 
     name: str
@@ -69,9 +69,8 @@ class World:
         scale = np.where(scale > 0, scale, 1.0)
         x, test = ((rows - mean) / scale for rows in (split.train_features, split.test_features))
         labels = split.test_labels
-        x = np.clip(
-            x, -10, 10
-        )  # a pixel that is constant in the rows that determine the scale can have any value in others
+        # A pixel that is constant in the rows that determine the scale can have any value in other rows.
+        x = np.clip(x, -10, 10)
         return People(
             x=x,
             y=split.train_labels.astype(np.int64),
@@ -109,7 +108,7 @@ def bayes_accuracy() -> float:
     return float(mass @ expit(SLOPE * np.abs(a)))
 
 
-def coins(people: People, which: int) -> np.random.Generator:
+def generator(people: People, which: int) -> np.random.Generator:
     """Returns the random generator of a pipeline in a trial."""
     rng: np.random.Generator = randomness.numpy_generator(people.seed, randomness.Stream.DATA, 1_000_000 + which)
     return rng

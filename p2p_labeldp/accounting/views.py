@@ -1,12 +1,12 @@
 """Computes one ``Guarantee`` for each adversary, for every report and table.
 
 - ``learner``: the learner alone, at delta (1/s^2 unless given).
-- ``learner+t``: with t mates that follow the protocol and keep query logs. At 1/s^2 it is nearly the local value,
-because a
-  mate asks the victim with probability t/s; unless a delta is given it is stated where it means something, at
-  delta = p (1-f) + 1/s^2, p = 1 - (1-1/s)^t.
-- ``learner+all``: everyone, or one mate that asks everybody: the local value, at delta 0.
-- ``mates``: nothing, by encryption; what the learner publishes is bounded by the coalition's.
+- ``learner+t``: with t members that follow the protocol and keep query logs. One of them asks the victim with
+  probability p = 1 - (1-1/s)^t, about t/s, so epsilon at 1/s^2 is nearly the local one. The default delta is therefore
+  p (1-f) + 1/s^2.
+- ``learner+all``: with all other members, or with one that asks every member: the local epsilon, at delta 0.
+- ``mates``: members without the learner. Labels are encrypted, so they learn nothing from the exchange. The coalition's
+  guarantee covers anything that the learner publishes.
 
 Clusters are disjoint, and a label is in one of them: several clusters cost the worst of them, not the sum.
 """
@@ -16,8 +16,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import coalition, composition, multiclass, shuffle
+from p2p_labeldp.accounting import cluster, coalition, composition, multiclass, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import is_exact
@@ -45,23 +44,23 @@ def views(
     rounds: int = 1,
     fresh: bool = False,
 ) -> list[Guarantee]:
-    """The guarantee of every view, in the order of the module.
+    """Returns the guarantees against ``learner``, each ``learner+t``, ``learner+all`` and ``mates``, in this order.
 
     Args:
-        cluster_size: s.
-        flip_probability: f.
-        delta: For all views; if not given, 1/s^2 for the learner and the meaningful one for coalitions.
-        colluders: Sizes t of coalitions to state; those that s does not have are left out.
+        cluster_size: Number of members, s.
+        flip_probability: Probability f that a label is flipped.
+        delta: For all views; if not given, 1/s^2 for the learner and p (1-f) + 1/s^2 for coalitions.
+        colluders: Sizes t of coalitions to state; sizes of 0, or of s and more, are left out.
         exchange: ``resample``, or ``permute`` (a trusted shuffler).
-        num_classes: K.
+        num_classes: Number of classes, K.
         reports: r of each round; s if not given.
-        rounds: R.
+        rounds: Number of rounds, R.
         fresh: Whether each round draws new flips.
 
     Raises:
-        ConfigurationError: An argument out of range.
+        ConfigurationError: An argument is out of range.
         ClusterTooSmall: s = 1 without a delta.
-        UnsupportedComposition: A combination that is not accounted: an error, never a guess.
+        UnsupportedComposition: No accountant covers this combination of arguments.
     """
     size = check_count(cluster_size, "cluster_size")
     f = check_flip(flip_probability, num_classes)
@@ -72,9 +71,9 @@ def views(
     local = local_epsilon(f, num_classes) * (count if fresh else 1)
     release = _Release(size, f, exchange, num_classes, reports, count, fresh and count > 1)
     stated = [release.learner(at)]
-    for mates in sorted(set(colluders)):
-        if 0 < check_count(mates, "colluders", least=0) < size:
-            stated.append(release.coalition(mates, at if delta is not None else None))
+    for coalition_size in sorted(set(colluders)):
+        if 0 < check_count(coalition_size, "colluders", least=0) < size:
+            stated.append(release.coalition(coalition_size, at if delta is not None else None))
     stated.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
     stated.append(Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD))
     return stated
@@ -83,12 +82,12 @@ def views(
 def roster_views(
     *, plan: RosterPlan, target_epsilon: float | None = None, colluders: Sequence[int] = (1,)
 ) -> list[Guarantee]:
-    """The views of a planned roster, which hold whoever of it fails to answer.
+    """Returns the guarantees of a planned roster. They hold whichever members fail to answer.
 
     Args:
-        plan: What the learner signed.
-        target_epsilon: Stated for the learner if the roster holds it at 1/s^2, which is sooner told than the least eps.
-        colluders: Sizes of coalitions to state, each at the delta where it means something.
+        plan: The parameters that the learner signed.
+        target_epsilon: Stated for the learner if the roster meets it at 1/s^2. This saves the search for epsilon.
+        colluders: Sizes of coalitions to state, each at its default delta (see the module).
     """
     size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
     if target_epsilon is not None and roster_fits(size, holding, f, target_epsilon, plan.delta, num_classes=classes):
@@ -96,13 +95,15 @@ def roster_views(
     else:
         alone = roster_epsilon(size, holding, f, plan.delta, num_classes=classes)
     stated = [Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))]
-    for mates in sorted(set(colluders)):
-        if 0 < check_count(mates, "colluders", least=0) < size:
-            hit = 1 - (1 - 1 / size) ** mates
+    for coalition_size in sorted(set(colluders)):
+        if 0 < check_count(coalition_size, "colluders", least=0) < size:
+            hit = 1 - (1 - 1 / size) ** coalition_size
             at = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
-            found = roster_epsilon(size, holding, f, at, mates, num_classes=classes)
+            found = roster_epsilon(size, holding, f, at, coalition_size, num_classes=classes)
             stated.append(
-                Guarantee(view=f"learner+{mates}", epsilon=found, delta=at, method="bound: coalition in the roster")
+                Guarantee(
+                    view=f"learner+{coalition_size}", epsilon=found, delta=at, method="bound: coalition in the roster"
+                )
             )
     local = local_epsilon(f, classes)
     stated.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
@@ -111,16 +112,18 @@ def roster_views(
 
 
 def roster_method(plan: RosterPlan) -> str:
-    """How a roster's epsilon against the learner alone is known."""
+    """Returns the ``method`` text of a roster's guarantee against the learner alone."""
     kind = "exact: resampling" if plan.num_classes == 2 else f"certified bound: resampling, {plan.num_classes} classes"
     return f"{kind}, {plan.holding_minimum} or more of {plan.size} holding an answer"
 
 
 def worst_of_clusters(guarantees: Iterable[Guarantee]) -> Guarantee:
-    """One view over disjoint clusters: the largest eps and the largest delta hold for everyone."""
+    """Combines the guarantees of disjoint clusters against one adversary, by taking the largest eps and delta."""
     stated = list(guarantees)
     if len({guarantee.view for guarantee in stated}) != 1:
-        raise ConfigurationError("guarantees of one view, and at least one, are needed", field="guarantees")
+        raise ConfigurationError(
+            "give at least one guarantee; all must hold against the same adversary (view)", field="guarantees"
+        )
     return Guarantee(
         view=stated[0].view,
         epsilon=max(guarantee.epsilon for guarantee in stated),
@@ -130,7 +133,7 @@ def worst_of_clusters(guarantees: Iterable[Guarantee]) -> Guarantee:
 
 
 class _Release:
-    """What is released of one cluster."""
+    """The reports of one cluster, with their guarantees against the learner and against coalitions."""
 
     def __init__(
         self, size: int, flip: float, exchange: str, num_classes: int, reports: int | None, rounds: int, fresh: bool
@@ -141,9 +144,11 @@ class _Release:
         self.reports = each if fresh else each * rounds  # memoised flips: one long round
         self.each = each
         if exchange == PERMUTE and (fresh or each != size):
-            raise UnsupportedComposition("a permutation is accounted for one round of s reports from s members")
+            raise UnsupportedComposition(
+                "a permutation can be accounted only with one report per member and without fresh flips"
+            )
         if fresh and num_classes > 2:
-            raise UnsupportedComposition("fresh rounds are accounted for two classes")
+            raise UnsupportedComposition("rounds with fresh flips can be accounted only for two classes")
 
     def learner(self, delta: float) -> Guarantee:
         if self.exchange == PERMUTE:
@@ -178,37 +183,35 @@ class _Release:
             return Guarantee(
                 view="learner", epsilon=epsilon, delta=delta, method=f"composition: {self.rounds} fresh rounds"
             )
-        epsilon = resampling.epsilon(
-            cluster_size=self.size, flip_probability=self.flip, delta=delta, reports=self.reports
-        )
+        epsilon = cluster.epsilon(cluster_size=self.size, flip_probability=self.flip, delta=delta, reports=self.reports)
         return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=f"{self.kind}: resampling")
 
     @property
     def kind(self) -> str:
-        """``exact``, or ``bound`` for two classes in a cluster that is too large for the exact account."""
+        """``exact``, or ``bound`` for two classes in a cluster that is too large for the exact calculation."""
         reports = None if self.exchange == PERMUTE else self.reports
         large = Cluster(pool=self.size, reports=reports, flip_probability=min(self.flip, 0.5))
         return "exact" if self.num_classes > 2 or is_exact(large) else "bound"
 
-    def coalition(self, mates: int, delta: float | None) -> Guarantee:
+    def coalition(self, coalition_size: int, delta: float | None) -> Guarantee:
         if self.fresh or self.each != self.size:
-            raise UnsupportedComposition("coalitions are accounted for rounds of s reports and one set of flips")
-        view = f"learner+{mates}"
-        if self.exchange == PERMUTE:  # mates know their own flips; the shuffler hides the rest
-            rest = _Release(self.size - mates, self.flip, PERMUTE, self.num_classes, None, 1, False)
+            raise UnsupportedComposition(
+                "coalitions can be accounted only with one report per member and without fresh flips"
+            )
+        view = f"learner+{coalition_size}"
+        if self.exchange == PERMUTE:  # members know their own flips; the shuffler hides the rest
+            rest = _Release(self.size - coalition_size, self.flip, PERMUTE, self.num_classes, None, 1, False)
             at = roster_delta(self.size) if delta is None else delta
             found = rest.learner(at)
             return Guarantee(view=view, epsilon=found.epsilon, delta=at, method=found.method)
         group = Coalition(
             cluster_size=self.size,
-            colluders=mates,
+            colluders=coalition_size,
             flip_probability=self.flip,
             rounds=self.rounds,
             num_classes=self.num_classes,
         )
         if delta is None:
-            at = min(group.hit * (1 - self.flip) + roster_delta(self.size), math.nextafter(1.0, 0.0))
-        else:
-            at = delta
+            delta = min(group.hit * (1 - self.flip) + roster_delta(self.size), math.nextafter(1.0, 0.0))
         method = "exact: coalition with query logs" if coalition.is_exact(group) else "bound: coalition with query logs"
-        return Guarantee(view=view, epsilon=coalition.epsilon(group, at), delta=at, method=method)
+        return Guarantee(view=view, epsilon=coalition.epsilon(group, delta), delta=delta, method=method)

@@ -9,13 +9,14 @@ distinguisher      expected distributions, and the event that best separates two
 observations       rounds as arrays, and the interface of engines for audits
 transcripts        rounds from the events of any engine
 conformance        all distribution tests by name, with one verdict and one threshold
-hypothesis_tests   these tests
+hypothesis_tests   the individual distribution tests
 shared_randomness  tests for random choices that peers, clusters, rounds or purposes share
 p_values           p-values that hold for any number of observations
 mechanism          interface of users' mechanisms, and a lower bound for any mechanism
 contract           tests that every mechanism should pass
 invariants         rules that hold after every round, whatever faults occurred
 no_repeats         searches the events of a round for actions that happened twice
+noisy_counts       lower bound on the epsilon of a noisy count
 ranges             checks of numbers given to an audit
 """
 

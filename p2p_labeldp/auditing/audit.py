@@ -17,7 +17,7 @@ from p2p_labeldp.auditing.conformance import Conformance, ConformanceVerdict, co
 from p2p_labeldp.auditing.distinguisher import Direction, TailEvent, best_event
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE, LowerBound, Tally, lower_bound, union_bound_alpha
 from p2p_labeldp.auditing.observations import Array, DrawsOnes, DrawsRounds, OnesSample, Rounds
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 SHOWN_LABELS = 500_000
 """Number of labels in the rounds that are inspected, for example 5,000 rounds of 100 members. These detect a flip
@@ -63,7 +63,7 @@ def default_delta(cluster_size: int) -> float:
     Raises:
         ConfigurationError: s = 1, where 1/s^2 = 1 guarantees nothing.
     """
-    if ranges.whole("cluster_size", cluster_size, least=1) == 1:
+    if check_integer(cluster_size, "cluster_size", least=1) == 1:
         raise ConfigurationError(
             "missing; 1/s^2 would be 1 for a cluster of 1, which guarantees nothing; give a delta in [0, 1)",
             field="delta",
@@ -88,7 +88,7 @@ def audit(
 
     Args:
         draw_ones: Returns T, the number of ones among the reports.
-        cluster_size: s.
+        cluster_size: Number of members, s.
         flip_probability: The stated f. The events are chosen from the distributions that it implies. The bound is valid
             even if the mechanism uses another one.
         trials: Total number of rounds for the bound, half of them with k ones and half with k + 1.
@@ -98,7 +98,7 @@ def audit(
             of ``trials`` / 10 rounds in which all members have label 1.
         delta: Delta of the bound. Default: 1/s^2.
         confidence: Confidence of the bound.
-        ones: k.
+        ones: Number k of members with label 1.
         both_directions: Whether to take the larger bound of both directions, each end at alpha / 4. Otherwise the
             direction with the larger expected bound is chosen before the data, at alpha / 2.
         against_itself: Whether both halves use the same data, as a control. The bound is then expected to be 0.
@@ -107,8 +107,8 @@ def audit(
         ConfigurationError: A number is out of range.
     """
     ranges.cluster(cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=2)
-    ranges.whole("ones", ones, least=0, most=cluster_size - 1)
-    ranges.whole("trials", trials, least=2)
+    check_integer(ones, "ones", least=0, most=cluster_size - 1)
+    check_integer(trials, "trials", least=2)
     delta = default_delta(cluster_size) if delta is None else ranges.delta(delta)
     directions = tuple(Direction) if both_directions else (None,)
     events = tuple(
@@ -163,25 +163,28 @@ def audit_of_rounds(
         flip_probability: The stated f.
         delta: Delta of the bound. Default: 1/s^2.
         confidence: Confidence of the bound.
-        ones: k.
+        ones: Number k of members with label 1.
 
     Raises:
         ConfigurationError: A number is out of range, or one of the two data sets has no complete round.
     """
     size = rounds.cluster_size
-    ranges.whole("ones", ones, least=0, most=size - 1)
+    check_integer(ones, "ones", least=0, most=size - 1)
     delta = default_delta(size) if delta is None else ranges.delta(delta)
     if rounds.labels is None or rounds.reports is None:
-        raise ConfigurationError("missing; the bound needs both", field="labels and reports")
+        raise ConfigurationError(
+            "missing; a lower bound on epsilon needs rounds with both true labels and reports",
+            field="labels and reports",
+        )
     whole = (rounds.reports >= 0).all(axis=1) & (rounds.labels >= 0).all(axis=1)
     held = np.count_nonzero(rounds.labels == 1, axis=1)
-    told = np.count_nonzero(rounds.reports == 1, axis=1)
+    reported = np.count_nonzero(rounds.reports == 1, axis=1)
     for k in (ones, ones + 1):
         if not (whole & (held == k)).any():
             raise ConfigurationError(
                 f"no round in which {k} members have label 1 and all {size} reported", field="rounds"
             )
-    samples = [OnesSample(cluster_size=size, ones=k, counts=told[whole & (held == k)]) for k in (ones, ones + 1)]
+    samples = [OnesSample(cluster_size=size, ones=k, counts=reported[whole & (held == k)]) for k in (ones, ones + 1)]
     event = best_event(
         cluster_size=size,
         flip_probability=flip_probability,
@@ -199,8 +202,10 @@ def audit_of_rounds(
 
 
 def none_one_or_all(rows: int, cluster_size: int) -> Array:
-    """Returns true labels, shape (rows, cluster_size). In turn, no member, the first one and all members have label 1.
-    If rounds are expensive, this serves both the bound and the tests."""
+    """Returns true labels, shape (rows, cluster_size). Rows cycle through: all 0, only the first label 1, all 1.
+
+    With these labels, expensive rounds serve both the lower bound on epsilon and the distribution tests.
+    """
     labels = np.zeros((rows, cluster_size), dtype=np.uint8)
     labels[1::3, 0] = 1
     labels[2::3] = 1
@@ -215,7 +220,7 @@ def nobody_or_everybody(rows: int, cluster_size: int) -> Array:
 
 
 def tally(event: TailEvent, fewer: OnesSample, more: OnesSample) -> Tally:
-    """Counts an event on both data sets. ``fewer`` has k ones, ``more`` has k + 1."""
+    """Counts how often ``event`` occurred on two neighbouring data sets; in ``more``, one more member has label 1."""
     favoured, other = (fewer, more) if event.direction is Direction.ADD else (more, fewer)
     return Tally(
         direction=event.direction.value,

@@ -23,12 +23,12 @@ import numpy.typing as npt
 from scipy import special
 
 from p2p_labeldp.auditing import ranges
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 Reals = npt.NDArray[np.float64]
 
 CONFIDENCE = 0.99
-"""Default confidence. At .95, one of forty audits of a mechanism without any difference would give more than 0."""
+"""Default confidence. At 0.95, one in forty audits of a perfectly private mechanism would give a bound above 0."""
 
 
 def clopper_pearson_low(successes: Any, trials: int, alpha: float) -> Reals:
@@ -69,10 +69,10 @@ class Tally:
     trials_neighbour: int
 
     def __post_init__(self) -> None:
-        ranges.whole("trials", self.trials, least=1)
-        ranges.whole("trials_neighbour", self.trials_neighbour, least=1)
-        ranges.whole("hits", self.hits, least=0, most=self.trials)
-        ranges.whole("hits_neighbour", self.hits_neighbour, least=0, most=self.trials_neighbour)
+        check_integer(self.trials, "trials", least=1)
+        check_integer(self.trials_neighbour, "trials_neighbour", least=1)
+        check_integer(self.hits, "hits", least=0, most=self.trials)
+        check_integer(self.hits_neighbour, "hits_neighbour", least=0, most=self.trials_neighbour)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,7 +127,8 @@ def lower_bound(*tallies: Tally, delta: float, confidence: float = CONFIDENCE) -
 
 
 def union_bound_alpha(confidence: float, tallies: int = 1) -> float:
-    """Returns the allowed error of each Clopper-Pearson end for this number of tallies. Choose events with it."""
+    """Returns the error probability allowed for each Clopper-Pearson bound, if ``tallies`` events share
+    ``confidence``."""
     return (1.0 - ranges.confidence(confidence)) / (2 * tallies)
 
 

@@ -23,7 +23,7 @@ from p2p_labeldp.auditing.lower_bound import (
     union_bound_alpha,
 )
 from p2p_labeldp.auditing.observations import Array, OnesSample, Rounds
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 CHUNK = 1_000_000  # labels that a mechanism gets at a time: 8 MB
 
@@ -72,7 +72,7 @@ class Source:
 
     Args:
         mechanism: A mechanism with two classes.
-        cluster_size: s.
+        cluster_size: Number of members, s.
         rng: Random generator of the mechanism. Each call continues it.
     """
 
@@ -81,7 +81,7 @@ class Source:
     rng: np.random.Generator
 
     def ones(self, *, ones: int, rounds: int) -> Array:
-        """Returns T of ``rounds`` new rounds, shape (rounds,). The first ``ones`` members have label 1."""
+        """Runs new rounds in which the first ``ones`` members have label 1; counts the outputs 1, shape (rounds,)."""
         row = np.zeros(self.cluster_size, dtype=np.int64)
         row[:ones] = 1
         return np.concatenate(
@@ -96,7 +96,7 @@ class Source:
         return Rounds(labels=labels, reports=outputs, classes=self.mechanism.classes)
 
     def sample(self, *, ones: int, rounds: int) -> OnesSample:
-        """Returns the result of ``ones`` as a sample."""
+        """Calls the method ``ones`` and wraps its counts in a ``OnesSample``."""
         return OnesSample(cluster_size=self.cluster_size, ones=ones, counts=self.ones(ones=ones, rounds=rounds))
 
 
@@ -127,10 +127,10 @@ def measured_epsilon(
     Raises:
         ConfigurationError: A number is out of range.
     """
-    ranges.whole("cluster_size", cluster_size, least=1)
-    ranges.whole("trials", trials, least=2)
+    check_integer(cluster_size, "cluster_size", least=1)
+    check_integer(trials, "trials", least=2)
     ranges.delta(delta)
-    classes = ranges.whole("classes", mechanism.classes, least=2)
+    classes = check_integer(mechanism.classes, "classes", least=2)
     surroundings = (0,) if cluster_size == 1 else (0, classes - 1)
     cases = [(a, b, other) for other in surroundings for a in range(classes) for b in range(classes) if a != b]
     alpha = union_bound_alpha(confidence, len(cases))
@@ -162,7 +162,7 @@ def _runs(mechanism: Mechanism, row: Array, rounds: int, rng: np.random.Generato
 
 
 def _outcomes(outputs: Array, label: int, cluster_size: int) -> Array:
-    """Returns the own output and the number of others equal to ``label`` as one number, shape (rows,)."""
+    """Encodes each row as one number: the output of member 0, and how many other outputs equal ``label``."""
     others = np.count_nonzero(outputs[:, 1:] == label, axis=1)
     own: Array = outputs[:, 0].astype(np.int64)
     return np.asarray(own * cluster_size + others)

@@ -1,4 +1,4 @@
-"""Data for an audit: rounds as arrays, and samples of T alone.
+"""Data for an audit: whole rounds as arrays, and samples of T, the number of ones among a round's reports.
 
 ``Rounds`` contains what the observer could see. A simulator shows everything. The events of a run show selected members
 and reports, and so the flipped labels of all members that were selected. Unknown values are -1; an array of which
@@ -13,8 +13,7 @@ from typing import Any, Protocol
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.auditing import ranges
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 Array = npt.NDArray[np.integer[Any]]
 
@@ -35,7 +34,7 @@ class Rounds:
         reports: Labels in the accepted reports.
         clusters: Number of clusters in a round. The number of rows is a multiple of it. With 1, each row is another
             round of the same cluster.
-        classes: K.
+        classes: Number of classes, K.
 
     Raises:
         ConfigurationError: Shapes differ, values are out of range, or all arrays are missing.
@@ -49,8 +48,8 @@ class Rounds:
     classes: int = 2
 
     def __post_init__(self) -> None:
-        ranges.whole("clusters", self.clusters, least=1)
-        ranges.whole("classes", self.classes, least=2)
+        check_integer(self.clusters, "clusters", least=1)
+        check_integer(self.classes, "classes", least=2)
         columns = {field.name: getattr(self, field.name) for field in fields(self)[:4]}
         given = {name: array for name, array in columns.items() if array is not None}
         if not given:
@@ -88,11 +87,11 @@ class Rounds:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OnesSample:
-    """Values of T from independent rounds in which ``ones`` members have label 1 and all members reported.
+    """Number T of reported ones in independent rounds, in which ``ones`` members have label 1 and all reported.
 
     Args:
-        cluster_size: s.
-        ones: k.
+        cluster_size: Number of members, s.
+        ones: Number k of members with label 1.
         counts: T of each round, shape (rounds,).
 
     Raises:
@@ -104,8 +103,8 @@ class OnesSample:
     counts: Array
 
     def __post_init__(self) -> None:
-        ranges.whole("cluster_size", self.cluster_size, least=1)
-        ranges.whole("ones", self.ones, least=0, most=self.cluster_size)
+        check_integer(self.cluster_size, "cluster_size", least=1)
+        check_integer(self.ones, "ones", least=0, most=self.cluster_size)
         if self.counts.ndim != 1 or self.counts.dtype.kind not in "iu" or self.counts.size == 0:
             raise ConfigurationError("whole numbers of shape (rounds,) are needed", field="counts")
         if int(self.counts.min()) < 0 or int(self.counts.max()) > self.cluster_size:
@@ -113,17 +112,17 @@ class OnesSample:
 
     @property
     def histogram(self) -> Array:
-        """Returns how often each value occurred, shape (cluster_size + 1,)."""
+        """Returns how many rounds had 0, 1, ... reports with label 1, shape (cluster_size + 1,)."""
         return np.bincount(self.counts, minlength=self.cluster_size + 1)
 
 
 class DrawsOnes(Protocol):
-    """Function that runs whole rounds and returns only T, as a fast engine can."""
+    """Function that runs whole rounds and returns only the number T of reported ones, as a fast engine can."""
 
     def __call__(self, *, ones: int, rounds: int) -> Array:
-        """Returns T of ``rounds`` new independent rounds in which ``ones`` members have label 1, shape (rounds,).
+        """Runs new independent rounds in which ``ones`` members have label 1.
 
-        Two calls never share random numbers.
+        Returns each round's number of reports with label 1, shape (rounds,). Two calls never share random numbers.
         """
         ...
 

@@ -37,7 +37,7 @@ def rounds_of_facts(
         labels: True labels by name, if they are known: the same for all runs, or one mapping for each run.
         clusters: Cluster of each peer by name. Without it, the events (joined, committed, accepted) tell a peer's
             cluster, and a selected member is in the cluster of the peer that selected it.
-        classes: K.
+        classes: Number of classes, K.
 
     Raises:
         ConfigurationError: No run has requests or accepted reports, a selected member is in another cluster, or the
@@ -45,7 +45,7 @@ def rounds_of_facts(
     """
     known = [labels] * len(runs) if labels is None or isinstance(labels, Mapping) else labels
     if len(known) != len(runs):
-        raise ConfigurationError(f"{len(known)} given for {len(runs)} runs", field="labels")
+        raise ConfigurationError(f"{len(known)} given for {len(runs)} runs; give one for each run", field="labels")
     seen = [_Run(run, clusters, {} if truth is None else truth) for run, truth in zip(runs, known, strict=True)]
     if not any(run.mates or run.reports for run in seen):
         raise ConfigurationError("no requests and no accepted reports among the events", field="facts")
@@ -67,20 +67,22 @@ def rounds_of_facts(
 
 
 class _Run:
-    """Content of one run's events, by name."""
+    """One run's rosters, and each peer's true label, selected member and reported label."""
 
-    def __init__(self, facts: Iterable[Event], clusters: Mapping[Name, int] | None, labels: Mapping[Name, int]) -> None:
+    def __init__(
+        self, events: Iterable[Event], clusters: Mapping[Name, int] | None, labels: Mapping[Name, int]
+    ) -> None:
         self.labels = labels
         self.mates: dict[Name, Name] = {}
         self.reports: dict[Name, int] = {}
         cluster: dict[Name, int] = {}
-        for fact in facts:
-            if isinstance(fact, Asked):
-                self.mates.setdefault(fact.peer, fact.mate)
-            elif isinstance(fact, Accepted):
-                self.reports.setdefault(fact.peer, fact.label)
-            if isinstance(fact, Joined | Committed | Accepted):
-                cluster[fact.peer] = fact.cluster
+        for event in events:
+            if isinstance(event, Asked):
+                self.mates.setdefault(event.peer, event.mate)
+            elif isinstance(event, Accepted):
+                self.reports.setdefault(event.peer, event.label)
+            if isinstance(event, Joined | Committed | Accepted):
+                cluster[event.peer] = event.cluster
         if clusters is None:
             _spread(cluster, self.mates)
         else:
@@ -93,10 +95,12 @@ class _Run:
         """Returns the position of the selected member of ``name`` in the roster."""
         if name not in self.mates:
             return UNSEEN
-        mate = self.mates[name]
-        if mate not in positions:
-            raise ConfigurationError(f"{name} requested the label of {mate}, who is not in its cluster", field="facts")
-        return positions[mate]
+        selected = self.mates[name]
+        if selected not in positions:
+            raise ConfigurationError(
+                f"{name} requested the label of {selected}, who is not in its cluster", field="facts"
+            )
+        return positions[selected]
 
 
 def _spread(cluster: dict[Name, int], mates: Mapping[Name, Name]) -> None:
@@ -104,15 +108,15 @@ def _spread(cluster: dict[Name, int], mates: Mapping[Name, Name]) -> None:
     before = -1
     while len(cluster) != before:
         before = len(cluster)
-        for peer, mate in mates.items():
+        for peer, selected in mates.items():
             if peer in cluster:
-                cluster.setdefault(mate, cluster[peer])
-            elif mate in cluster:
-                cluster[peer] = cluster[mate]
+                cluster.setdefault(selected, cluster[peer])
+            elif selected in cluster:
+                cluster[peer] = cluster[selected]
 
 
 def _order(name: Name) -> tuple[int, str]:
-    """Sort key of a roster: by number, then by id. A name is one or the other."""
+    """Returns the key that sorts peers in a roster. A peer's name is either a number or an id string."""
     return (name, "") if isinstance(name, int) else (0, name)
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import to_json
+from p2p_labeldp.cli.output.answers import Json, to_json
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -56,7 +56,6 @@ Example:
     p2p-labeldp data check mnist --json
 """
 
-Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
 Directory = Annotated[str | None, typer.Option("--data-dir", metavar="DIR", help="Directory of the files.")]
 Names = Annotated[list[str] | None, typer.Argument(metavar="[NAME]...", help="Data sets. Default: all.")]
 
@@ -65,7 +64,7 @@ app = typer.Typer(name="data", help=HELP, rich_markup_mode=None, add_completion=
 
 @app.command("list", help=LIST_HELP)
 def list_sets(data_dir: Directory = None, as_json: Json = False) -> None:
-    """See ``LIST_HELP``."""
+    """Runs ``p2p-labeldp data list``, which ``LIST_HELP`` describes."""
     from p2p_labeldp.data.datasets import local_files
     from p2p_labeldp.data.datasets.catalogue import UNTRIED
 
@@ -107,7 +106,7 @@ def fetch(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """See ``FETCH_HELP``."""
+    """Runs ``p2p-labeldp data fetch``, which ``FETCH_HELP`` describes."""
     from p2p_labeldp.data.datasets import download, local_files
 
     if source is not None and not (source.startswith(("http://", "https://")) and source.endswith("/")):
@@ -123,7 +122,7 @@ def fetch(
 
 @app.command("check", help=CHECK_HELP)
 def check(names: Names = None, data_dir: Directory = None, as_json: Json = False) -> None:
-    """See ``CHECK_HELP``."""
+    """Runs ``p2p-labeldp data check``, which ``CHECK_HELP`` describes."""
     from p2p_labeldp.data.datasets import local_files
 
     place, rows, wrong = local_files.data_directory(data_dir), list[dict[str, Any]](), list[str]()

@@ -5,16 +5,16 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from typing import IO, TYPE_CHECKING, Annotated
 
 import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.errors import renaming_field
-from p2p_labeldp.events import Averaged, Event
 
 if TYPE_CHECKING:
+    from p2p_labeldp.events import Averaged, Event
     from p2p_labeldp.updates.result import FederatedResult
 
 HELP = """Train a model in rounds of private updates.
@@ -60,24 +60,15 @@ def command(
         ),
     ] = "processes",
     seed: Annotated[int, typer.Option(metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")] = 0,
-    overrides: Annotated[
-        list[str] | None,
-        typer.Option(
-            "--set", metavar="SECTION.KEY=VALUE", help="Replace a value of the configuration; may be repeated."
-        ),
-    ] = None,
-    data_dir: Annotated[
-        str | None, typer.Option("--data-dir", metavar="DIR", help="Files of image sets; see `p2p-labeldp data`.")
-    ] = None,
+    overrides: data_source.Overrides = None,
+    data_dir: data_source.DataDir = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp federate``, which ``HELP`` describes."""
     from p2p_labeldp import config
 
-    chosen = config.load(
-        configuration or DEFAULT, overrides or []
-    )  # before slow imports, so that errors appear at once
+    chosen = config.load(configuration or DEFAULT, overrides or [])  # first, so that its errors appear at once
 
     from p2p_labeldp.updates import experiment, result
 
@@ -92,9 +83,12 @@ def command(
             f" {engine} engine",
             err=True,
         )
-    with nullcontext(_ignore) if quiet else watching(sys.stderr, rounds=planned.rounds) as on_fact:
-        played = experiment.play(prepared, on_fact=on_fact)
-    done = experiment.conclude(prepared, played)
+    if quiet:
+        trained = experiment.play(prepared)
+    else:
+        with watching(sys.stderr, rounds=planned.rounds) as on_event:
+            trained = experiment.play(prepared, on_fact=on_event)
+    done = experiment.conclude(prepared, trained)
     if as_json:
         typer.echo(f"{STUDY} (seed {seed} determines every update)", err=True)
         typer.echo(result.to_json(done))
@@ -103,39 +97,37 @@ def command(
             typer.echo(line)
 
 
-def _ignore(_fact: Event) -> None:
-    """Nobody watches."""
-
-
 @contextmanager
 def watching(file: IO[str], *, rounds: int) -> Iterator[Callable[[Event], None]]:
     """Yields a callback that prints the last finished round: on a terminal in place, elsewhere every few seconds."""
+    from p2p_labeldp.events import Averaged
+
     if file.isatty():
         from rich.console import Console
         from rich.text import Text
 
         with Console(file=file, highlight=False).status("peers are starting") as status:
 
-            def update(fact: Event) -> None:
-                if isinstance(fact, Averaged):
-                    status.update(Text(_round(fact, rounds)))
+            def update(event: Event) -> None:
+                if isinstance(event, Averaged):
+                    status.update(Text(_round(event, rounds)))
 
             yield update
         return
     last = time.monotonic()
 
-    def write(fact: Event) -> None:
+    def write(event: Event) -> None:
         nonlocal last
-        if isinstance(fact, Averaged) and time.monotonic() - last >= SECONDS_BETWEEN_LINES:
+        if isinstance(event, Averaged) and time.monotonic() - last >= SECONDS_BETWEEN_LINES:
             last = time.monotonic()
-            file.write(_round(fact, rounds) + "\n")
+            file.write(_round(event, rounds) + "\n")
             file.flush()
 
     yield write
 
 
-def _round(fact: Averaged, rounds: int) -> str:
-    return f"round {fact.round + 1} of {rounds}: {fact.answers} peers answered"
+def _round(event: Averaged, rounds: int) -> str:
+    return f"round {event.round + 1} of {rounds}: {event.answers} peers answered"
 
 
 def told(done: FederatedResult, *, title: str) -> list[str]:

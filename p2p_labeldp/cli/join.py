@@ -66,7 +66,7 @@ def command(
     encoding: data_source.Encoding = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False,
 ) -> int:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp join``, which ``HELP`` describes."""
     import asyncio
 
     from p2p_labeldp.data import user_tables
@@ -83,7 +83,9 @@ def command(
     if site not in study.sites:
         raise ConfigurationError(f"{site!r} given; the invitation has {', '.join(study.sites)}", field="--site")
     if listen is None and (bind is not None or not study.relays):
-        raise ConfigurationError("missing; --bind and a study without a relay need HOST:PORT", field="--listen")
+        raise ConfigurationError(
+            "missing; HOST:PORT is needed with --bind, or if the study has no relay", field="--listen"
+        )
     if decimal not in (None, ".", ","):
         raise ConfigurationError(f"{decimal!r} given; . or , is possible", field="--decimal")
     place, bound = None if listen is None else Place(*parse_place(listen, field="--listen")), bind_of(bind)
@@ -98,8 +100,10 @@ def command(
         lines.say(sentence)
 
     async def run() -> Ending:
-        with site_state.opened(directory, invited, examples) as kept, renaming_field({"address": "--listen"}):
-            return await take_part(kept, name=site, place=place, bind=bound, say=lines.say, stopped=stopping.event())
+        with site_state.opened(directory, invited, examples) as opened_state, renaming_field({"address": "--listen"}):
+            return await take_part(
+                opened_state, name=site, place=place, bind=bound, say=lines.say, stopped=stopping.event()
+            )
 
     try:
         _check_limit("--max-epsilon", max_epsilon, study.epsilon)
@@ -112,7 +116,7 @@ def command(
 
 
 def _check_code(given: str | None, invited: Invitation) -> None:
-    """Stops unless the user knows the invitation's code. The right code is never shown, so that it is not copied."""
+    """Raises unless the user enters the invitation's code. Never shows the code: it must come from the office."""
     from p2p_labeldp.sites import codes
 
     if given is None:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import gc
 import sys
-from contextlib import nullcontext
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 from typing import Annotated
 
 import typer
@@ -12,6 +14,12 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say
 from p2p_labeldp.cli.output import table_notes
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+
+YOUNG_OBJECTS = 20_000  # between garbage collections
+FEW_REPORTS = (
+    "note: most peers did not report. If other programs kept this computer busy, peers missed their deadlines;"
+    " --engine virtual runs the same round at any load"
+)
 
 HELP = """Run one round and train on its reports.
 
@@ -38,6 +46,18 @@ Examples:
 """
 
 
+@contextmanager
+def _rare_collections() -> Iterator[None]:
+    """Runs the garbage collector less often inside the block. Scanning long-lived imports would cost a second."""
+    usual = gc.get_threshold()
+    gc.set_threshold(YOUNG_OBJECTS)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*usual)
+
+
+@_rare_collections()
 def command(
     configuration: data_source.Configuration = None,
     csv: data_source.Csv = None,
@@ -71,7 +91,7 @@ def command(
     read: data_source.Read = None,
     sheet: data_source.Sheet = None,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp run``, which ``HELP`` describes."""
     about = data_source.asked(
         configuration,
         csv=csv,
@@ -139,6 +159,8 @@ def command(
         typer.echo(result.to_json(done.result))
     else:
         result_table.show(done.result, title=f"{about.title} on the {engine} engine", file=sys.stdout)
+    if not quiet and engine == "processes" and 2 * done.result.outcomes.get("reported", 0) < done.result.peers:
+        typer.echo(FEW_REPORTS, err=True)
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)
     if out is not None and about.own and not quiet:

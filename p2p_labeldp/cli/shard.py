@@ -44,7 +44,7 @@ def command(
     log_json: LogJson = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
 ) -> None:
-    """See ``HELP``."""
+    """Runs ``p2p-labeldp shard``, which ``HELP`` describes."""
     from functools import partial
 
     from p2p_labeldp.cli.peer import take_part, tell_outcome
@@ -69,7 +69,7 @@ def command(
         with Stopping() as stopping:
             take_part(
                 parties,
-                tell=lines.hear if log_json else lambda _fact: None,
+                tell=lines.hear if log_json else None,
                 ended=partial(tell_outcome, as_json=as_json),
                 stopping=stopping,
                 operator=place,
@@ -84,29 +84,24 @@ def command(
 def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> PeerSetup:
     import time
 
+    from msgspec.structs import asdict
+
     from p2p_labeldp.cli.options.peer_address import address_of
     from p2p_labeldp.cli.options.policy import policy_of
     from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.labels import Example, LabelSpace
+    from p2p_labeldp.data.labels import Example, LabelSpace
     from p2p_labeldp.network import store
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret
 
-    limits = shard.limits
-    policy = policy_of(
-        max_epsilon=limits.max_epsilon,
-        max_local_epsilon=limits.max_local_epsilon,
-        colluders=limits.colluders,
-        max_colluder_epsilon=limits.max_colluder_epsilon,
-        minimum_size=limits.minimum_size,
-    )
+    policy = policy_of(**asdict(shard.limits))
     label_space = LabelSpace(classes=tuple(shard.classes))
     if member.example.label not in label_space.classes:
         raise ConfigurationError(f"the label of a peer is none of {', '.join(label_space.classes)}", field="FILE")
     host, port = parse_place(f"{shard.host}:{member.port}", field="FILE")
-    coins = Secret(_secret(member.key))
-    keys = Keys(coins.identity())
+    randomness = Secret(_secret(member.key))
+    keys = Keys(randomness.identity())
     name = keys.peer_id.hex()
     try:
         state.mkdir(parents=True, exist_ok=True)
@@ -114,7 +109,7 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pe
         raise ConfigurationError(f"{str(state)!r} can't be written to: {exc.strerror}", field="--state") from exc
     return PeerSetup(
         keys=keys,
-        coins=coins,
+        coins=randomness,
         example=Example(
             features=tuple(member.example.features),
             label=label_space.classes.index(member.example.label),

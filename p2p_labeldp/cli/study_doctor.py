@@ -1,4 +1,4 @@
-"""``doctor INVITATION``: tests the connections that a site needs, and commits it to nothing."""
+"""``doctor INVITATION``: tests the connections that a site needs, without applying to the study."""
 
 from __future__ import annotations
 
@@ -15,7 +15,10 @@ from p2p_labeldp.sites.site_list import SiteList
 
 
 async def checks(invited: Invitation) -> list[tuple[str, bool, str]]:
-    """Calls learner and relays with a new key. Returns for each check its name, whether it passed, and a text."""
+    """Tests the clock and the connections to the learner and the relays, using a temporary key.
+
+    Returns (name, passed, explanation) for each check.
+    """
     study, keys, found = invited.study, Keys(os.urandom(32)), []
     for service, peer_id in zip((study.learner, *study.relays), (invited.learner, *invited.relays), strict=True):
         role, began = "learner" if peer_id == invited.learner else "relay", time.monotonic()
@@ -36,5 +39,5 @@ async def checks(invited: Invitation) -> list[tuple[str, bool, str]]:
 
 
 def admitted(sites: SiteList) -> list[tuple[str, bool, str]]:
-    """Returns the sites of a list with their codes. Only a call to a site shows that its entry is really its own."""
+    """Lists the admitted sites with their codes, so that the user can confirm each code with that site by telephone."""
     return [("admitted", True, f"{codes.code_of(signed)}  {name}") for name, signed in sites.applications.items()]

@@ -2,7 +2,8 @@
 
 A secret of 32 bytes is written as 17 digits to the base 65521, the largest prime below 2^16. Each digit is the value at
 0 of its own random polynomial modulo this prime. A holder's share has the 17 values at its position: 1, 2, ... .
-Secrecy is perfect in a field of any size, and in a small one all shares are one product of integer matrices.
+Secrecy is perfect in a field of any size, and in a small field all shares can be computed as one product of integer
+matrices.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ PRIME = 65521
 SECRET_BYTES = 32
 DIGITS = 17
 SHARE_BYTES = 2 * DIGITS
-KEPT_WEIGHTS = 16  # sets of holders whose weights a process keeps; a learner joins all secrets of a group with one set
+KEPT_WEIGHTS = 16  # cached sets of holders; a learner reconstructs all secrets of a group from the same set
 
 Numbers = npt.NDArray[np.int64]
 
@@ -41,7 +42,7 @@ def split(secret: bytes, *, holders: int, threshold: int, randomness: bytes) -> 
         raise ConfigurationError(f"{len(secret)} bytes given; {SECRET_BYTES} are needed", field="secret")
     if not 1 <= threshold <= holders < PRIME:
         raise ConfigurationError(
-            f"{threshold} of {holders} given; 1 to all of fewer than {PRIME} are possible", field="threshold"
+            f"{threshold} of {holders} given; 1 <= threshold <= holders < {PRIME} is needed", field="threshold"
         )
     number = int.from_bytes(secret, "big")
     digits = [number // PRIME**place % PRIME for place in range(DIGITS)]
@@ -57,7 +58,7 @@ def evaluate(coefficients: Numbers, *, holders: int) -> Numbers:
 
 
 def join(shares: Mapping[int, bytes]) -> bytes:
-    """Returns the secret from at least as many shares as its threshold, by position.
+    """Reconstructs the secret. ``shares`` maps positions to shares, and needs at least ``threshold`` entries.
 
     Raises:
         MalformedMessage: The shares are not of one secret of 32 bytes.
@@ -71,7 +72,8 @@ def join(shares: Mapping[int, bytes]) -> bytes:
 
 
 def _uniform(randomness: bytes, count: int) -> Numbers:
-    """Returns uniform numbers below the prime. One word in 4,369 is too large and left out, so there are enough."""
+    """Returns ``count`` uniform numbers below the prime. It draws over twice as many 16-bit numbers, which is enough
+    because only 1 in 4,369 is too large and is rejected."""
     stream = hashlib.shake_256(b"p2p-labeldp shares" + randomness).digest(4 * count + 64)
     words = np.frombuffer(stream, dtype="<u2")
     return words[words < PRIME][:count].astype(np.int64)

@@ -15,7 +15,7 @@ IMAGE_USER = 10_001
 
 
 def secrets_owner() -> tuple[int, int]:
-    """Returns user and group of the secrets and containers: the current ones, or those of the image if run by root."""
+    """Returns uid and gid for secrets and containers: the current user's, or the image user's when run as root."""
     return (IMAGE_USER, IMAGE_USER) if os.geteuid() == 0 else (os.geteuid(), os.getegid())
 
 

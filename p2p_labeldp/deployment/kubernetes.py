@@ -1,8 +1,9 @@
 """Writes the Kubernetes files: a Job for the peers, a headless service for their host names, and the learner's Job.
 
 Each pod of peers sees only its own secrets; its node has those of all its pods. The learner's state and result are in
-a volume claim. The pods of one Job can only share a claim, so peers have one if a storage class allows that. Otherwise
-their state exists as long as the pod: a container that crashes continues, but a lost pod loses its ledgers.
+a volume claim. The pods of one Job cannot have separate claims, so the peers get a claim only with a storage class that
+allows sharing. Otherwise their state exists as long as the pod: a container that crashes continues, but a lost pod
+loses its ledgers.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 PEERS, LEARNER = "p2p-peers", "p2p-learner"
 RESTARTS = 1_000_000  # Kubernetes counts those of all pods together, and by default ends the whole Job after 6
-USER = 10_001  # of the image
+USER = 10_001  # uid in the container image
 _HEALTH = (
     "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
     " raise SystemExit(c.getresponse().status != 200)"
@@ -40,7 +41,7 @@ def check(shards: int) -> None:
 
 
 def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[dict[str, Any]]:
-    """Returns the peers' documents. Create them first: the peers wait for the learner.
+    """Returns the peers' Kubernetes objects. Create them before the learner's: the peers wait for the learner.
 
     With ``storage_class``, which must allow ReadWriteMany, each pod has its own folder in one volume claim.
 
@@ -85,7 +86,7 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
 
 
 def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | None = None) -> list[dict[str, Any]]:
-    """Returns the learner's documents. Create them when the peers run: the learner opens the round when it starts.
+    """Returns the learner's Kubernetes objects. Create them once the peers run: the learner opens the round at once.
 
     Args:
         plan: The deployment.
@@ -150,7 +151,7 @@ def _secret(name: str, key: str, text: str) -> dict[str, Any]:
 
 
 def _keep_state(job: dict[str, Any], access: str, storage_class: str | None) -> dict[str, Any]:
-    """Moves the state of a Job into a volume claim, and returns the claim. Then a new pod can do each restart."""
+    """Moves a Job's state into a volume claim, so that a new pod can resume it. Returns the claim."""
     name, pod = job["metadata"]["name"], job["spec"]["template"]["spec"]
     pod["volumes"][0] = {"name": "state", "persistentVolumeClaim": {"claimName": name}}
     pod["restartPolicy"] = "Never"  # a podFailurePolicy requires it

@@ -1,7 +1,7 @@
 """Assigns peers to containers, creates their keys, and checks resource limits before any file is written.
 
-The person who plans a deployment has every peer's key. So it is for trials, and for one owner of all examples. Peers
-with different owners run ``peer``, each with its own key.
+The person who plans a deployment has every peer's key. So such a deployment suits only trials, or a single owner of all
+examples. Peers with different owners run ``peer``, each with its own key.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.randomness import secure
+from p2p_labeldp.randomness import Secret, secure
 
 LEARNER_PORT, FIRST_PORT, OPERATOR_PORT = 7800, 10_000, 7900
 
@@ -73,7 +73,7 @@ class Plan:
 
 
 def check_sizes(*, peers: int, shards: int) -> None:
-    """Checks limits of all platforms.
+    """Checks the numbers of peers and shards against the limits that apply to both Compose and Kubernetes.
 
     Raises:
         ConfigurationError: There are fewer than two peers, no shard or an empty one, or more peers in a shard than a
@@ -82,13 +82,15 @@ def check_sizes(*, peers: int, shards: int) -> None:
     if peers < 2:
         raise ConfigurationError(f"{peers} given; at least 2 are needed", field="--peers")
     if not 1 <= shards <= peers:
-        raise ConfigurationError(f"{shards} given; 1 to {peers} are allowed, the number of peers", field="--shards")
+        raise ConfigurationError(
+            f"{shards} given; 1 to {peers} are allowed, because each shard needs a peer", field="--shards"
+        )
     largest = -(-peers // shards)
     most = min((OPEN_FILES - SHARED_FILES) // PEER_FILES, 65_535 - FIRST_PORT)
     if largest > most:
         raise ConfigurationError(
-            f"{shards} given, so one container would have {largest} peers; it can open files for {most}. Use"
-            f" {-(-peers // most)} or more",
+            f"{shards} given, so one container would have {largest} peers; its limit of open files allows {most}. Use"
+            f" {-(-peers // most)} or more shards",
             field="--shards",
         )
 
@@ -119,7 +121,7 @@ def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IP
         )
     if containers > COMPOSE_CONTAINERS:
         raise ConfigurationError(
-            f"{shards} given; at most {COMPOSE_CONTAINERS - 1} are possible, because Compose starts"
+            f"{shards} given; at most {COMPOSE_CONTAINERS - 1} are possible, because Compose stalls with more than"
             f" {COMPOSE_CONTAINERS} containers and one is the learner. Put more peers into each, or use Kubernetes",
             field="--shards",
         )
@@ -159,18 +161,19 @@ def make(
     if chosen.policy.enrolment_key is not None:
         raise ConfigurationError("given, but deployed peers have no enrolments", field="policy.enrolment_key")
     prepared = experiment.prepare(chosen, engine="processes", seed=experiment.PUBLIC_SEED)
-    study, terms = prepared.study, prepared.study.terms
+    study, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())
-    if least < terms.minimum_size:
+    if least < parameters.minimum_size:
         raise ConfigurationError(
-            f"{peers} given; a cluster would have {least} members, and {terms.minimum_size} are needed", field="--peers"
+            f"{peers} given; a cluster would have {least} members, and {parameters.minimum_size} are needed",
+            field="--peers",
         )
     if examples is None:
         examples = [
-            ShardContent(features=row.tolist(), label=terms.classes[int(label)])
+            ShardContent(features=row.tolist(), label=parameters.classes[int(label)])
             for row, label in zip(study.features, study.labels, strict=True)
         ]
-    _check_examples(examples, classes=terms.classes, dimension=study.features.shape[1])
+    _check_examples(examples, classes=parameters.classes, dimension=study.features.shape[1])
     given = chosen.exchange.deadlines.join
     join = prepared.pace.join + START_SECONDS * len(hosts) / max(cores, 1.0) if given is None else given
     learner_key = secure().to_hex()
@@ -194,7 +197,7 @@ def make(
     shards = tuple(
         Shard(
             learner=str(at_learner),
-            classes=list(terms.classes),
+            classes=list(parameters.classes),
             host=host,
             limits=limits,
             peers=[member(i) for i in range(peers) if places[i][0] == shard],
@@ -214,7 +217,6 @@ def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Co
 
 
 def _id(key: str) -> bytes:
-    from p2p_labeldp.randomness import Secret
 
     return Keys(Secret(bytes.fromhex(key)).identity()).peer_id
 

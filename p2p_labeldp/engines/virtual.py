@@ -51,8 +51,8 @@ DEFAULT_LATENCY = (0.001, 0.02)  # seconds one way, uniform
 _time = struct.Struct(">d").pack
 
 
-class Machine(Protocol):
-    """Interface of a protocol state machine, which has no I/O of its own."""
+class VirtualParty(Protocol):
+    """A party on the in-memory network: a ``StateMachine``, or a wrapper that changes or drops its messages."""
 
     def start(self, now: float) -> None: ...
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message | None: ...  # None: no reply is sent
@@ -108,7 +108,7 @@ class Killed(Exception):
 class _Node:
     __slots__ = ("armed", "machine", "peer_id", "store")
 
-    def __init__(self, machine: Machine, peer_id: bytes, store: Callable[[Event], None] | None) -> None:
+    def __init__(self, machine: VirtualParty, peer_id: bytes, store: Callable[[Event], None] | None) -> None:
         self.machine = machine
         self.peer_id = peer_id
         self.store = store
@@ -138,7 +138,7 @@ class VirtualNetwork:
         """Calls ``action(*given)`` at the virtual time ``when``."""
         heapq.heappush(self._heap, (when, next(self._count), action, given))
 
-    def add(self, machine: Machine, address: Address, *, store: Callable[[Event], None] | None = None) -> None:
+    def add(self, machine: VirtualParty, address: Address, *, store: Callable[[Event], None] | None = None) -> None:
         """Adds a state machine and starts it now.
 
         Args:
@@ -176,8 +176,8 @@ class VirtualNetwork:
     def _trace_delivery(self, to: bytes, message: Message) -> None:
         self._trace.update(_time(self.now) + to + type(message).__name__.encode())
 
-    def _state(self, fact: Event) -> None:
-        public = exported(fact)
+    def _state(self, event: Event) -> None:
+        public = exported(event)
         if public is not None:
             self._trace.update(encode(public))
             self.facts.append(public)

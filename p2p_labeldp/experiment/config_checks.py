@@ -7,7 +7,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import randomized_response
-from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import central_mechanisms
 
 ENGINES = ("processes", "virtual", "population")
 MAX_PROCESSES = 1500
@@ -23,27 +23,26 @@ def check_engine(engine: str) -> str:
 
 def supported(config: Config, engine: str) -> None:
     kind = config.mechanism.kind
-    if kind not in central.RUN_BY_PEERS and engine != "population":
+    if kind not in central_mechanisms.RUN_BY_PEERS and engine != "population":
         raise ConfigurationError(
             f"{kind!r} given; peers run 'resampling' and 'masked_counts'; for other kinds add --engine population",
             field="mechanism.kind",
         )
-    if kind != central.RESAMPLING and config.exchange.kind == PERMUTE:
+    if kind != central_mechanisms.RESAMPLING and config.exchange.kind == PERMUTE:
         raise ConfigurationError(
-            f"{PERMUTE!r} given with mechanism.kind {kind!r}, which exchanges nothing; it goes with 'resampling'",
+            f"{PERMUTE!r} given with mechanism.kind {kind!r}, which exchanges nothing; use kind 'resampling'",
             field="exchange.kind",
         )
     if config.exchange.kind == PERMUTE and engine != "population":
         raise ConfigurationError(
-            f"{PERMUTE!r} given; 'resample' is what peers can do, a trusted shuffler exists on the population engine"
-            " only",
+            f"{PERMUTE!r} given; peers can only 'resample'; a trusted shuffler needs the population engine",
             field="exchange.kind",
         )
     for name in ("epsilon", "local_epsilon", "colluders", "colluder_epsilon"):
-        # Better no run than one that a limit was set for and not kept.
+        # This engine does not enforce peer limits. Refuse the run instead of ignoring the limit.
         if engine == "population" and getattr(config.policy, name) is not None:
             raise ConfigurationError(
-                f"{getattr(config.policy, name)} given; it is peers that keep limits, and this engine has none",
+                f"{getattr(config.policy, name)} given; this engine has no peers; remove the limit or change --engine",
                 field=f"policy.{name}",
             )
 
@@ -52,7 +51,7 @@ def shareable(config: Config, own: UserTable | None, seed: int | None) -> None:
     """Refuses to save a user's labels unchanged in a run without a seed, whose files may be shared."""
     if own is not None and seed is None and config.mechanism.kind == "none":
         raise ConfigurationError(
-            "'none' given, which would keep the labels of own data as they are; another kind, or a seed, is needed",
+            "'none' given, which releases the labels of your table unchanged; choose another mechanism or set a seed",
             field="mechanism.kind",
         )
 
@@ -63,7 +62,7 @@ def flip(config: Config, num_classes: int) -> None:
     most = randomized_response.largest_flip(num_classes)
     if flip is not None and flip > most:
         raise ConfigurationError(
-            f"{flip} given; 0 to {most:.6g} is possible with {num_classes} classes", field="mechanism.flip_probability"
+            f"{flip} given; with {num_classes} classes it must be 0 to {most:.6g}", field="mechanism.flip_probability"
         )
 
 
@@ -72,21 +71,21 @@ def rows(config: Config, peers: int, engine: str) -> None:
     least, count = config.clusters.minimum_size, config.clusters.count
     if peers < least:
         raise ConfigurationError(
-            f"{peers} rows are left for training, fewer than the {least} of the least cluster; take more rows, or --set"
-            " clusters.minimum_size to fewer, at more noise",
+            f"{peers} rows are left for training, fewer than the {least} that one cluster needs; add rows, or --set"
+            " clusters.minimum_size to a smaller size, which needs more noise",
             field="data.csv",
         )
     if count > max(1, peers // least):
         raise ConfigurationError(
-            f"{count} given; {peers} rows for training make at most {peers // least} clusters of {least} or more:"
-            " fewer clusters, or --set clusters.minimum_size to fewer, at more noise",
+            f"{count} given; {peers} rows for training allow at most {peers // least}, with {least} or more each; use"
+            " fewer clusters, or --set clusters.minimum_size to a smaller size, which needs more noise",
             field="clusters.count",
         )
     processes = -(-peers // config.network.peers_per_process)
     if engine == "processes" and processes > MAX_PROCESSES:
         packed = -(-peers // MAX_PROCESSES)
         raise ConfigurationError(
-            f"{peers} rows for training would be {processes} processes, more than {MAX_PROCESSES}; say --engine"
+            f"{peers} rows for training would be {processes} processes, more than {MAX_PROCESSES}; use --engine"
             f" population, or --set network.peers_per_process={packed}, or --set data.peers={MAX_PROCESSES}",
             field="engine",
         )

@@ -21,15 +21,14 @@ from p2p_labeldp.engines import population, virtual
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
+from p2p_labeldp.experiment import central_release
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
-from p2p_labeldp.results import central_mechanisms as central
-from p2p_labeldp.results import feature_sums
-from p2p_labeldp.results import round_guarantees as promise
+from p2p_labeldp.results import round_guarantees
 from p2p_labeldp.results.result import Noisy, count_outcomes
 from p2p_labeldp.results.statement import Basis, Engine
 
@@ -81,7 +80,7 @@ def play(prepared: Prepared, progress: Progress) -> RoundResult:
 
 
 def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
-    """The round by peers that talk to each other."""
+    """Runs the round with peers that exchange messages."""
     played = virtual.play(prepared.study) if prepared.engine == "virtual" else _processes(prepared, progress)
     return RoundResult(
         facts=played.facts,
@@ -98,17 +97,17 @@ def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
 
 
 def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
-    """The round by processes. Its guarantees are computed while it runs, when the first peer has accepted its roster.
+    """Runs the round with processes, and computes its guarantees as soon as a peer has accepted its roster.
 
-    They depend only on the sizes of the clusters. The result is in caches, so the final account finds it there if all
+    The guarantees depend only on the cluster sizes and are cached. The accounting after the round reuses them if all
     peers joined, and otherwise computes the guarantees of the actual rosters.
     """
     accounting = threading.Thread(target=_account_for_plans, args=(prepared,), daemon=True)
 
-    def happened(fact: Event) -> None:
-        if isinstance(fact, Committed) and accounting.ident is None and prepared.mechanism is None:
+    def happened(event: Event) -> None:
+        if isinstance(event, Committed) and accounting.ident is None and prepared.mechanism is None:
             accounting.start()
-        progress.happened(fact)
+        progress.happened(event)
 
     played: EngineResult = _launcher().play(prepared.study, on_fact=happened)
     if accounting.ident is not None:
@@ -119,11 +118,13 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
 def _account_for_plans(prepared: Prepared) -> None:
     config, terms = prepared.config, prepared.study.terms
     rosters = [
-        CollectedRoster(cluster, size, plan.flip_probability, plan.delta, plan.holding_minimum)
+        CollectedRoster.of(cluster, plan_for(size, terms))
         for cluster, size in enumerate(prepared.sizes.tolist())
-        if size >= max(2, terms.minimum_size) and (plan := plan_for(size, terms))
+        if size >= max(2, terms.minimum_size)
     ]
-    promise.of_views(rosters, promise.of_clusters(rosters, config, len(terms.classes)), config, len(terms.classes))
+    round_guarantees.of_views(
+        rosters, round_guarantees.of_clusters(rosters, config, len(terms.classes)), config, len(terms.classes)
+    )
 
 
 def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
@@ -138,7 +139,8 @@ def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
 
 
 def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
-    """Returns the learner's reports as arrays. With masked counts, a report's target is its cluster's distribution."""
+    """Returns the learner's reports as arrays. With masked counts, each report also gets a soft training target: the
+    label distribution estimated from its cluster's noisy counts."""
     reports, width = collected.reports, prepared.study.features.shape[1]
     clusters, counts, targets = np.array([report.cluster for report in reports], dtype=np.int64), None, None
     if collected.counted:
@@ -163,7 +165,7 @@ def _launcher() -> Any:
 
 
 def _population(prepared: Prepared) -> RoundResult:
-    """The round as arrays. A cluster below the minimum abstains, as its peers would on a network."""
+    """Runs the round as arrays. A cluster below the minimum abstains, as its peers would on a network."""
     if prepared.mechanism is not None:
         return _central(prepared, prepared.mechanism)
     terms, study, exchange = prepared.study.terms, prepared.study, prepared.config.exchange.kind
@@ -173,10 +175,12 @@ def _population(prepared: Prepared) -> RoundResult:
     rosters = []
     for cluster, size in enumerate(prepared.sizes.tolist()):
         if exchange == PERMUTE:
-            plan = promise.plan_for_permutation(size, terms.target_epsilon, terms.flip_probability, len(terms.classes))
+            plan = round_guarantees.plan_for_permutation(
+                size, terms.target_epsilon, terms.flip_probability, len(terms.classes)
+            )
         else:
             plan = plan_for(size, terms)
-        rosters.append(CollectedRoster(cluster, size, plan.flip_probability, plan.delta, plan.holding_minimum))
+        rosters.append(CollectedRoster.of(cluster, plan))
     flips = [roster.flip_probability for roster in rosters]
     played = population.play(
         study.labels,
@@ -208,10 +212,12 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
     """Releases all labels at once. No peer abstains, because none waits for another."""
     began, study = time.monotonic(), prepared.study
     if isinstance(mechanism, MaskedFeatureSums):
-        labels = feature_sums.model_labels(mechanism, study.features, study.labels, seed=study.seed)
-        played = central.CentralRelease(mechanism=mechanism, clusters=prepared.clusters, labels=labels, targets=None)
+        labels = central_release.model_labels(mechanism, study.features, study.labels, seed=study.seed)
+        played = central_release.CentralRelease(
+            mechanism=mechanism, clusters=prepared.clusters, labels=labels, targets=None
+        )
     else:
-        played = central.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
+        played = central_release.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
     return RoundResult(
         facts=_CentralFacts(played=played),
         outcomes={Outcome.REPORTED.value: len(study)},
@@ -232,9 +238,9 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _CentralFacts:
-    """Creates the events while they are read."""
+    """Iterable that creates the events of a central release on demand."""
 
-    played: central.CentralRelease
+    played: central_release.CentralRelease
 
     def __iter__(self) -> Iterator[Event]:
         return self.played.facts()
@@ -242,19 +248,19 @@ class _CentralFacts:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class _PopulationFacts:
-    """Creates the events while they are read, because a million peers have four million."""
+    """Iterable that creates a round's events on demand, because a million peers have four million events."""
 
     played: population.Round
     taking_part: npt.NDArray[np.bool_]
 
     def __iter__(self) -> Iterator[Event]:
-        for fact in self.played.facts():
-            # A mate is of the same cluster, so both ends of an answer take part or neither does.
-            assert isinstance(fact.peer, int)
-            if self.taking_part[fact.peer]:
-                yield fact
-            elif isinstance(fact, Ended):
-                yield Ended(peer=fact.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
+        for event in self.played.facts():
+            # The selected member is in the same cluster, so both ends of an answer take part or neither does.
+            assert isinstance(event.peer, int)
+            if self.taking_part[event.peer]:
+                yield event
+            elif isinstance(event, Ended):
+                yield Ended(peer=event.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
 
 
 Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
@@ -262,6 +268,7 @@ Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
 
 
 def released(prepared: Prepared, release: Release) -> Noisy:
+    """Applies ``release`` to the true labels of each cluster, and returns the results as reports. No round is run."""
     labels = prepared.study.labels
     reported = np.empty(len(labels), dtype=np.int64)
     for cluster in range(len(prepared.sizes)):

@@ -10,10 +10,11 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.datasets.split import majority
+from p2p_labeldp.experiment.central_release import play
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.learning import erm
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
-from p2p_labeldp.results.central_mechanisms import play
 from p2p_labeldp.results.result import Accuracy, Noisy
 from p2p_labeldp.results.verdict import Usefulness, Verdict, commonest_class, verdict_of
 
@@ -43,7 +44,7 @@ def measured(prepared: Prepared, model: Any) -> float:
 
 def accuracy_of(prepared: Prepared, model: Any) -> Accuracy:
     private = None if model is None else measured(prepared, model)
-    if prepared.study.seed is None:  # the result may be passed on; peers' true labels are no part of it
+    if prepared.study.seed is None:  # the result can be shared, so it must not use peers' true labels
         non_private = majority = None
     else:
         non_private, majority = yardsticks(prepared)
@@ -55,7 +56,7 @@ def yardsticks(prepared: Prepared) -> tuple[float, float]:
     """Returns the accuracy of training on true labels, and of always predicting the commonest. Neither is private."""
     split = prepared.split
     model = _fitted(prepared, split.train_features, split.train_labels)
-    return measured(prepared, model), erm.majority(split.train_labels, split.test_labels, label_space=split.label_space)
+    return measured(prepared, model), majority(split.train_labels, split.test_labels, label_space=split.label_space)
 
 
 def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, float]) -> Verdict | None:
@@ -76,11 +77,11 @@ def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, flo
 
 
 def _labels_kept_in_place(prepared: Prepared) -> list[str]:
-    """Advises UniformRR if it gives a useful model of the held-out rows alone; otherwise returns nothing.
+    """Returns a note that recommends UniformRR if a trial on the held-out rows gives a useful model, otherwise [].
 
     Members of a cluster report each other's labels. If clusters mix the classes, a model learns little from that, even
     without flips. UniformRR leaves each label with its own row, and flips more of them. The labels of the held-out rows
-    are not protected, so trying it on them costs no privacy. They are fewer than the rows of a run, which does better.
+    are not protected, so trying it on them costs no privacy. A real run has more rows, so its model is usually better.
     """
     split, epsilon = prepared.split, prepared.config.mechanism.target_epsilon
     order = np.random.default_rng(prepared.public_seed).permutation(len(split.test_labels))[:TRIED_ROWS]

@@ -70,21 +70,23 @@ class ClusterRR:
         check_classes(self.num_classes)
         discrete_laplace.check_scale(self.noise_scale)
         object.__setattr__(self, "floor", floor_of(self.floor, self.num_classes))
-        if self.floor == 0 and check_redraw(self.redraw_probability) < 1:
+        if check_redraw(self.redraw_probability) < 1 and self.floor == 0:
             raise ConfigurationError(
-                f"0 given; above 0 is possible, or 0 with redraw_probability 1, not {self.redraw_probability}",
+                f"0 given; the floor must be above 0 unless redraw_probability is 1,"
+                f" but redraw_probability is {self.redraw_probability}",
                 field="floor",
             )
-        check_redraw(self.redraw_probability)
         if isinstance(self.correction, bool) or not (
             0 <= self.correction <= self.redraw_probability and self.correction < 1
         ):
             raise ConfigurationError(
-                f"{self.correction} given; 0 to {self.redraw_probability}, and below 1, is possible", field="correction"
+                f"{self.correction} given; the correction must be at least 0, below 1,"
+                f" and at most redraw_probability ({self.redraw_probability})",
+                field="correction",
             )
         if self.single_count and self.num_classes != 2:
             raise ConfigurationError(
-                f"given with {self.num_classes} classes; with 2 classes only, one count determines the other",
+                f"given with {self.num_classes} classes; this option needs exactly 2 classes",
                 field="single_count",
             )
 
@@ -103,39 +105,40 @@ class ClusterRR:
         For K = 2 only one count gets noise, with sigma = 1/e1: the same e1 with less noise.
 
         Args:
-            num_classes: K.
+            num_classes: Number of classes, K.
             epsilon: e1 + e2, 1e-6 to 700.
             floor: tau, 0 to 1/K; at 0 every label is redrawn and e2 is not spent.
             noise_share: e1/epsilon, above 0 and below 1.
             correction: beta.
         """
-        level = just_below(check_level(epsilon))
+        target = just_below(check_level(epsilon))
         check_number(noise_share, "noise_share", above=0, below=1)
         tau = floor_of(floor, check_classes(num_classes))
         single = num_classes == 2
-        scale = discrete_laplace.scale_up((1 if single else 2) / (noise_share * level))
+        scale = discrete_laplace.scale_up((1 if single else 2) / (noise_share * target))
         return cls(
             num_classes=num_classes,
             noise_scale=scale,
             floor=tau,
-            redraw_probability=redraw_for((1.0 - noise_share) * level, float(tau)),
+            redraw_probability=redraw_for((1.0 - noise_share) * target, float(tau)),
             correction=correction,
             single_count=single,
         )
 
     @property
     def epsilon_noise(self) -> float:
-        """Epsilon of the distributions: 2/sigma, or 1/sigma if one count gets noise."""
+        """Epsilon spent on the noisy class counts: 2/``noise_scale``, or 1/``noise_scale`` if one count gets noise."""
         return (1 if self.single_count else 2) / float(self.noise_scale)
 
     @property
     def epsilon_redraw(self) -> float:
-        """Epsilon of the labels given the distributions: ln(1 + (1-lambda)/(lambda tau))."""
+        """Epsilon spent on redrawing labels: ln(1 + (1 - redraw_probability)/(redraw_probability * floor))."""
         return redraw_epsilon(self.redraw_probability, float(self.floor))
 
     @property
     def epsilon(self) -> float:
-        """Upper bound at delta = 0, against an adversary that sees the release and knows all other labels."""
+        """Upper bound on epsilon at delta = 0, against an adversary that sees the release and knows all other
+        labels."""
         return self.epsilon_noise + self.epsilon_redraw
 
     @property
@@ -144,7 +147,7 @@ class ClusterRR:
         return True
 
     def distribution(self, counts: Sequence[int], rng: random.Random) -> Distribution:
-        """Returns q for one cluster (steps 1 and 2).
+        """Returns a cluster's noisy label distribution q: adds noise to its counts and applies the probability floor.
 
         Args:
             counts: True number of members in each class, length K.

@@ -1,4 +1,4 @@
-"""The noisy sum of the features of each class, which nobody can see without the noise.
+"""Noisy sum of the features of each class, computed so that no party sees the exact sum.
 
 Each member turns its standardised features x into integers, g = trunc(1024 x/|x|) with 205 appended for the intercept.
 It puts g into the row of its label, adds a share of discrete Gaussian noise to every number, and all members add up
@@ -28,7 +28,10 @@ Integers = npt.NDArray[np.int64]
 
 
 def to_integers(features: npt.NDArray[np.floating]) -> Integers:
-    """Returns g for each row of standardised features, shape (n, d) to (n, d + 1). A row of zeros stays zero."""
+    """Scales each row of standardised features to norm 1024, truncates it to integers, and appends the intercept 205.
+
+    Shape (n, d) becomes (n, d + 1). A row of zeros stays zero, apart from the intercept.
+    """
     rows = np.asarray(features, dtype=np.float64)
     norms = np.maximum(np.linalg.norm(rows, axis=1, keepdims=True), 1e-12)
     return np.column_stack([np.trunc(GRID * rows / norms).astype(np.int64), np.full(len(rows), INTERCEPT)])
@@ -41,13 +44,13 @@ def squared_sensitivity(num_classes: int) -> int:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MaskedFeatureSums:
-    """Parameters of the mechanism.
+    """Mechanism that releases the noisy sum of each class's features, without a curator.
 
     Args:
-        num_classes: K.
+        num_classes: Number of classes, K.
         group: All peers.
-        share_variance: v, of each member's noise.
-        epsilon: What the noise of h members guarantees.
+        share_variance: Variance parameter v of each member's noise.
+        epsilon: Epsilon that the noise of h honest members guarantees.
         delta: Delta of this epsilon.
 
     Raises:
@@ -67,12 +70,13 @@ class MaskedFeatureSums:
         """Returns N, the length of a member's vector.
 
         Raises:
-            ConfigurationError: It is too long.
+            ConfigurationError: The length exceeds ``MAX_NUMBERS``.
         """
         numbers = (features + 1) * (1 if self.num_classes == 2 else self.num_classes)
         if numbers > MAX_NUMBERS:
             raise ConfigurationError(
-                f"{features} give {numbers} sums; at most {MAX_NUMBERS} are possible", field="features"
+                f"{features} given; these features need {numbers} sums, but at most {MAX_NUMBERS} sums are possible",
+                field="features",
             )
         return numbers
 
@@ -80,7 +84,7 @@ class MaskedFeatureSums:
         """Returns the noisy sum of the ``rows`` of each class, shape (K, d + 1), or (1, d + 1) with two classes.
 
         Raises:
-            ConfigurationError: The rows are not those of the group, or one is longer than the noise allows for.
+            ConfigurationError: The number of rows is not the group's size, or a row's norm is too large for the noise.
         """
         if len(rows) != self.group.size or np.square(rows, dtype=np.float64).sum(axis=1).max() > squared_sensitivity(2):
             raise ConfigurationError(f"{self.group.size} rows made by to_integers are needed", field="rows")

@@ -46,7 +46,8 @@ class OneStageRR:
     def __post_init__(self) -> None:
         if self.counts.num_classes != self.told.num_classes:
             raise ConfigurationError(
-                f"{self.counts.num_classes} and {self.told.num_classes} given; the same number is needed",
+                f"{self.counts.num_classes} and {self.told.num_classes} given;"
+                " the mechanisms 'counts' and 'told' must have the same number of classes",
                 field="num_classes",
             )
 
@@ -60,12 +61,12 @@ class OneStageRR:
 
     @property
     def num_classes(self) -> int:
-        """K."""
+        """Number of classes."""
         return self.told.num_classes
 
     @property
     def epsilon(self) -> float:
-        """Upper bound at delta = 0."""
+        """Upper bound on epsilon at delta = 0."""
         return self.counts.epsilon_noise + self.told.epsilon
 
     @property
@@ -120,7 +121,7 @@ class TwoStageRR:
 
     @property
     def needs_curator(self) -> bool:
-        """False: only its owner sees a true label."""
+        """False: each peer randomizes its own label, so no other party sees a true label."""
         return False
 
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:

@@ -64,6 +64,7 @@ class Host:
         client: Sends its requests.
         sink: Gets every event that others may see.
         store: Gets every event to persist, also private ones. The event must be on disk when it returns.
+            None stores nothing.
         max_connections: As for ``HttpServer``.
         total_rate: As for ``HttpServer``.
     """
@@ -74,7 +75,7 @@ class Host:
         key: SigningKey,
         client: Sender,
         sink: Sink,
-        store: Sink = lambda _fact: None,
+        store: Sink | None = None,
         max_connections: int = 512,
         total_rate: Rate = TOTAL_RATE,
     ) -> None:
@@ -120,10 +121,10 @@ class Host:
             raise self._broken
 
     async def released(self, needed_until: Callable[[], float]) -> None:
-        """Returns when no other party needs the machine any more.
+        """Returns when other parties no longer need replies from this host's state machine.
 
         Args:
-            needed_until: Seconds since the opening; a message can change it.
+            needed_until: Returns that time, in seconds since the round opened. Called again after each message.
         """
         while (left := needed_until() - self.now) > 0:
             self._received.clear()
@@ -137,7 +138,7 @@ class Host:
 
     @property
     def unready(self) -> str | None:
-        """Why the host does not take part in a round now; None if it does."""
+        """Reason why the host takes no part in a round now, or None."""
         if self._broken is not None:
             return self.broken
         if self._machine is None:
@@ -151,7 +152,7 @@ class Host:
 
     @property
     def sent(self) -> TrafficCount:
-        """Requests of the whole process, and their responses."""
+        """Counts of messages and bytes for the requests that this whole process has sent, and for their responses."""
         return self._client.traffic
 
     def hasten(self, alarm: str) -> None:
@@ -210,7 +211,7 @@ class Host:
             finally:  # if one timer's handler fails, the next timer must still fire: the last one ends the round
                 self._settle()
 
-    # -- drain, re-arm ---------------------------------------------------------------------------------------------
+    # -- effects, timer--------------------------------------------------------------------------------------------
 
     def _settle(self) -> None:
         machine = self._machine
@@ -236,12 +237,13 @@ class Host:
     def _carry_out(self, machine: StateMachine) -> None:
         for effect in machine.effects():
             match effect:
-                case Persist(fact):
-                    self._store(fact)
-                    if (public := exported(fact)) is not None:
+                case Persist(event):
+                    if self._store is not None:
+                        self._store(event)
+                    if (public := exported(event)) is not None:
                         self._sink(public)
-                case Observed(fact):
-                    self._sink(fact)
+                case Observed(event):
+                    self._sink(event)
                 case Send():
                     task = asyncio.get_running_loop().create_task(self._carry(machine, effect))
                     self._tasks.add(task)

@@ -14,11 +14,11 @@ from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Listening, Outcome, Reason, Rejected, Traffic
-from p2p_labeldp.network.host import Host, Sink, fetch_manifest
+from p2p_labeldp.network.host import FIRST_ANSWER_SECONDS, Host, Sink, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.tls import Tls
-from p2p_labeldp.protocol.manifest import open_manifest
+from p2p_labeldp.protocol.manifest import Manifest, open_manifest
 from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.protocol.stored_events import exported
 
@@ -27,7 +27,8 @@ _log = logging.getLogger(__name__)
 T = TypeVar("T")
 
 FINISH_SECONDS = 1.0  # for the last receipt, after SIGTERM; the whole process has three seconds to end
-OPENING_SECONDS = 1.0  # in which all peers of a local run request the manifest
+OPENING_SECONDS = 0.2  # in which all peers of a local run request the manifest
+ASKING_AT_ONCE = 64  # peers of a process that request the manifest
 PATIENCE_SECONDS = 600.0  # for a learner that is busy, or has not started or opened its round yet
 
 
@@ -57,18 +58,22 @@ async def run_peers(
         opened: Set when the round is open. Without it, peers ask the learner again and again.
     """
     scout = Scout(opened)
-    learners = frozenset((party.learner.host, party.learner.port) for party in parties)
-    async with HttpClient(apart=learners, tls=None if tls is None else tls.client) as client:
-        await asyncio.gather(*(_run_peer(party, client, sink, stopped, scout, watcher, tls) for party in parties))
+    learners = frozenset((setup.learner.host, setup.learner.port) for setup in parties)
+    keep = learners if len(parties) > 1 else frozenset()  # a single peer has too few requests to gain by it
+    async with HttpClient(apart=learners, keep_alive=keep, tls=None if tls is None else tls.client) as client:
+        await asyncio.gather(*(_run_peer(setup, client, sink, stopped, scout, watcher, tls) for setup in parties))
         sent = client.traffic
         sink(Traffic(peer=parties[0].name, messages=sent.messages_sent, bytes=sent.bytes_sent))
 
 
 class Scout:
-    """Lets one peer of the process ask the learner for the round. The others ask after it has an answer or has given
-    up.
+    """Limits how many peers of a process request the manifest at once.
 
-    So of a thousand peers in a process, only one asks again and again until the round is open.
+    The first peer asks alone, again and again until the round is open. Then the others ask, a few at a time. Otherwise
+    the requests of thousands of peers would time out while they wait for a connection.
+
+    Args:
+        opened: Set when the round is open, if a launcher on this computer has started the learner.
     """
 
     def __init__(self, opened: asyncio.Event | None = None) -> None:
@@ -76,6 +81,7 @@ class Scout:
         self._sent = False
         self._said = False
         self._back = asyncio.Event()
+        self._asking = asyncio.Semaphore(ASKING_AT_ONCE)
 
     async def __aenter__(self) -> None:
         if self._opened is not None:
@@ -84,9 +90,21 @@ class Scout:
         if self._sent:
             await self._back.wait()
         self._sent = True
+        await self._asking.acquire()
 
     async def __aexit__(self, *_: object) -> None:
+        self._asking.release()
         self._back.set()
+
+    def elapsed(self, reply: ManifestReply, manifest: Manifest) -> float:
+        """Returns the seconds since the round opened.
+
+        On a busy computer, the learner's reply can be seconds old when a peer reads it. The peer would then end each
+        phase later than the others. Peers on the learner's computer use the clock that they share with it.
+        """
+        if self._opened is None:
+            return reply.elapsed
+        return min(max(reply.elapsed, time.time() - manifest.opened), reply.elapsed + FIRST_ANSWER_SECONDS)
 
     def waits(self, why: str) -> None:
         """Logs once why there is no round yet."""
@@ -95,12 +113,8 @@ class Scout:
             _log.warning("the learner has not opened a round yet; asking again: %s", why)
 
 
-def _keep_nothing(_fact: Event) -> None:
-    """Store for peers without a state file."""
-
-
 async def _run_peer(
-    party: PeerSetup,
+    setup: PeerSetup,
     client: HttpClient,
     sink: Sink,
     stopped: asyncio.Event | None,
@@ -108,43 +122,45 @@ async def _run_peer(
     watcher: HostWatcher | None,
     tls: Tls | None,
 ) -> None:
-    assert isinstance(party.keys, Keys)  # the keys of in-memory networks give no security
-    store = party.store or _keep_nothing
-    host = Host(key=party.keys.signing_key, client=client, sink=sink, store=store)
+    assert isinstance(setup.keys, Keys)  # the keys of in-memory networks give no security
+    store = setup.store
+    host = Host(key=setup.keys.signing_key, client=client, sink=sink, store=store)
     try:
-        if _abandoned(party, store, sink):
+        if _abandoned(setup, store, sink):
             return
-        await host.listen(party.bind or party.host, party.port, tls=tls)
+        await host.listen(setup.bind or setup.host, setup.port, tls=tls)
         if watcher is not None:
             watcher.watch(host)
-        sink(Listening(peer=party.name))
-        end = await _take_part(party, host, client, stopped, scout, sink)
-        if end is not None and not _abandoned(party, store, sink):  # its unfinished round can be over by now
-            _keep_and_tell(party.gives_up(*end), store, sink)
+        sink(Listening(peer=setup.name))
+        end = await _take_part(setup, host, client, stopped, scout, sink)
+        if end is not None and not _abandoned(setup, store, sink):  # its unfinished round can be over by now
+            _store_and_publish(setup.gives_up(*end), store, sink)
     except ConfigurationError:
         raise  # an error of the user, found before any round
     except (PrivacyError, OSError) as exc:  # a label whose release can't be recorded is not released
         _log.error("this peer can't store its state: %s", exc)
-        sink(Ended(peer=party.name, outcome=Outcome.FAILED, reason=Reason.CRASHED))
+        sink(Ended(peer=setup.name, outcome=Outcome.FAILED, reason=Reason.CRASHED))
     finally:
         await host.close()
         sent = host.server.traffic
-        sink(Traffic(peer=party.name, messages=sent.messages_sent, bytes=sent.bytes_sent))
+        sink(Traffic(peer=setup.name, messages=sent.messages_sent, bytes=sent.bytes_sent))
 
 
 async def _take_part(
-    party: PeerSetup, host: Host, client: HttpClient, stopped: asyncio.Event | None, scout: Scout, sink: Sink
+    setup: PeerSetup, host: Host, client: HttpClient, stopped: asyncio.Event | None, scout: Scout, sink: Sink
 ) -> tuple[Outcome, Reason | None] | None:
     """Runs the peer's round to its end. Returns the outcome if the peer does not get into a round, otherwise None."""
-    assert isinstance(party.keys, Keys)
-    patience = party.patience(time.time(), usual=PATIENCE_SECONDS)
-    key = party.keys.signing_key
-    waiting = scout.waits if party.store is not None else None  # peers of a local run do not log this
+    assert isinstance(setup.keys, Keys)
+    patience = setup.patience(time.time(), usual=PATIENCE_SECONDS)
+    key = setup.keys.signing_key
+    waiting = scout.waits if setup.store is not None else None  # peers of a local run do not log this
 
     async def ask() -> ManifestReply:
+        until = time.monotonic() + patience
         async with scout:
+            left = max(until - time.monotonic(), min(patience, FIRST_ANSWER_SECONDS))
             return await fetch_manifest(
-                client, key, party.learner, host=party.host, port=party.port, patience=patience, waiting=waiting
+                client, key, setup.learner, host=setup.host, port=setup.port, patience=left, waiting=waiting
             )
 
     try:
@@ -152,16 +168,16 @@ async def _take_part(
         if reply is None:
             return Outcome.ABSTAINED, Reason.NOT_READY
         try:
-            opened = open_manifest(reply.manifest, keys=party.keys, learner=party.learner.peer_id)
+            opened = open_manifest(reply.manifest, keys=setup.keys, learner=setup.learner.peer_id)
         except ProtocolError as exc:  # the learner sent it: the response is signed
-            sink(Rejected(peer=party.name, about=f"policy: manifest: {getattr(exc, 'detail', '') or exc}"))
+            sink(Rejected(peer=setup.name, about=f"policy: manifest: {getattr(exc, 'detail', '') or exc}"))
             return Outcome.REFUSED, Reason.POLICY
-        peer = party.peer(opened)
-        host.start(peer, elapsed=reply.elapsed)
-        if await _unless(stopped, _told(host.finished())) is None and peer.waits_for_its_receipt:
+        peer = setup.peer(opened)
+        host.start(peer, elapsed=scout.elapsed(reply, opened.manifest))
+        if await _unless(stopped, _then_true(host.finished())) is None and peer.waits_for_its_receipt:
             with suppress(TimeoutError):
                 await asyncio.wait_for(host.finished(), FINISH_SECONDS)
-        await _unless(stopped, _told(host.released(lambda: peer.needed_until)))
+        await _unless(stopped, _then_true(host.released(lambda: peer.needed_until)))
         host.stop()
     except (ConfigurationError, PrivacyError):
         raise
@@ -172,23 +188,24 @@ async def _take_part(
     return None
 
 
-def _abandoned(party: PeerSetup, store: Sink, sink: Sink) -> bool:
+def _abandoned(setup: PeerSetup, store: Sink | None, sink: Sink) -> bool:
     """Ends the round in which the peer crashed, if that round is over. Returns whether it did."""
-    left = party.left_behind(time.time())
+    left = setup.left_behind(time.time())
     if left:
-        _keep_and_tell([*left, Ended(peer=party.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)], store, sink)
+        _store_and_publish([*left, Ended(peer=setup.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)], store, sink)
     return bool(left)
 
 
-def _keep_and_tell(ends: Iterable[Event], store: Sink, sink: Sink) -> None:
+def _store_and_publish(ends: Iterable[Event], store: Sink | None, sink: Sink) -> None:
     """Stores and publishes final events. They must be on disk first, or a restart could publish another outcome."""
-    for fact in ends:
-        store(fact)
-        if (public := exported(fact)) is not None:
+    for event in ends:
+        if store is not None:
+            store(event)
+        if (public := exported(event)) is not None:
             sink(public)
 
 
-async def _told(done: Coroutine[None, None, None]) -> bool:
+async def _then_true(done: Coroutine[None, None, None]) -> bool:
     await done
     return True
 

@@ -17,8 +17,8 @@ from msgspec import Meta
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.crypto.sealing import check_public
 from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
-from p2p_labeldp.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.protocol.admission import Admission
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
@@ -30,6 +30,7 @@ KIND = "manifest"
 NEWCOMER_PERIODS = 2
 MIN_GOSSIP_SECONDS = 0.001  # with a period below the resolution of the clock, a peer would gossip in an endless loop
 MAX_GOSSIP_SECONDS = 86_400.0
+GRACE_SECONDS = 5.0  # after the report deadline, for the last receipts; then the round is over in any case
 MAX_OPENED = 253_402_300_799.0  # end of the year 9999
 
 
@@ -61,8 +62,8 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     ``clustering`` has the public scaling of features, the centroids and their clusters. ``opened`` (Unix seconds) and
     ``nonce`` distinguish rounds with the same settings. With an allowlist, ``enrolment_key`` is the id of the key with
-    which the operator enrols peers. With ``quorum`` peers, over all clusters, the phases can end before their
-    deadlines; with 0 they never do. With ``masking``, peers add up masked counts instead of exchanging labels.
+    which the operator enrols peers. Once ``quorum`` peers in total have joined, the phases can end before their
+    deadlines; a quorum of 0 disables this. With ``masking``, peers add up masked counts instead of exchanging labels.
     """
 
     classes: Annotated[tuple[str, ...], Meta(min_length=2, max_length=MAX_CLASSES)]
@@ -111,9 +112,10 @@ class OpenedManifest:
         round_id: SHA-256 of the signed envelope.
         learner: Id of the learner that signed it.
         manifest: The content.
-        clustering: The clusters that get a roster each.
-        label_space: Its classes.
-        counted: If all peers form one group of masked counts, the clusters that it counts. ``clustering`` then has one.
+        clustering: Assigns peers to clusters. Each of these clusters gets one roster.
+        label_space: The classes of the round.
+        counted: None unless all peers add up masked counts in a single group. In that case it has the clusters whose
+            labels are counted, and ``clustering`` puts all peers into a single cluster.
     """
 
     round_id: bytes
@@ -159,4 +161,6 @@ def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedMa
     )
 
 
-GRACE_SECONDS = 5.0  # after the report deadline, for the last receipts; then the round is over in any case
+def is_of_first_release(envelope: bytes, *, keys: KeyRing) -> bool:
+    """Whether version 0.1.0 signed this manifest. Peers of 0.1.0 send no probes and cannot read newer manifests."""
+    return "quorum" not in msgspec.msgpack.decode(keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES).payload)

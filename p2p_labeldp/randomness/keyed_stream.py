@@ -1,7 +1,7 @@
 """NumPy generator whose random bits derive from a secret key.
 
-NumPy's own bit generators can be reconstructed from their output, and a released vector is a lot of output. Here nobody
-without the key can predict a bit from the others. The same key gives the same bits. Each key has two streams:
+NumPy's own bit generators can be reconstructed from their output, and a released vector is a lot of output. Here
+predicting a bit from the others requires the key. The same key gives the same bits. Each key has two streams:
 
 - ``generator`` gives NumPy single words, for any of its distributions: SHAKE-256 of the key and a block counter
   (FIPS 202). NumPy calls a Python function for each word, which takes some 0.5 us.
@@ -65,7 +65,7 @@ class _KeyedBits:
         self.capsule = _capsule(self._struct)
 
     def word(self) -> int:
-        """Next 64 bits of the stream for single words."""
+        """Returns the next 64 random bits of the SHAKE-256 stream, which serves single draws."""
         if not self._words:
             stream = hashlib.shake_256(self._key + self._block.to_bytes(8, "big")).digest(8 * BLOCK_WORDS)
             self._words = list(struct.unpack(f"<{BLOCK_WORDS}Q", stream))[::-1]
@@ -73,7 +73,7 @@ class _KeyedBits:
         return self._words.pop()
 
     def words(self, count: int) -> npt.NDArray[np.uint64]:
-        """Next words of the stream for many words, shape (count,)."""
+        """Returns the next ``count`` random 64-bit words of the AES stream, which serves bulk draws."""
         if self._bulk is None:
             from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes  # only learners need it
 

@@ -57,15 +57,15 @@ WHO = {
 }
 """Name of each adversary, and what it sees, by the name of its view."""
 CENTRAL_LEARNER = "It sees the randomly changed labels and the model."
-"""What the learner sees if participants exchange no labels."""
+"""Describes the learner's view for mechanisms in which participants exchange no labels."""
 SUMMING_LEARNER = {
     "learner": "It sees noisy sums over many participants, and no single label.",
     "learner+1": "The same. The noise is sufficient even if so many participants help the learner and cheat.",
     "learner+all": "More participants help the learner. Then only the noise of the person's own program is left.",
 }
-"""What the learner sees of masked sums."""
+"""Describes the learner's view of masked sums, by adversary."""
 SHUFFLED_LEARNER = "A trusted third party mixes the labels of a cluster before the learner sees them."
-"""What the learner sees with a trusted shuffler."""
+"""Describes the learner's view with a trusted shuffler."""
 
 
 def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:
@@ -78,7 +78,7 @@ def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:
 
 
 def promise(view: ViewResult) -> str:
-    """Returns what a guarantee means for the test in ``TEST``."""
+    """Explains a guarantee in a sentence: how often, at most, an adversary's test can detect a person's label."""
     if math.isinf(view.epsilon):
         return "No protection: this party can learn the labels."
     if view.epsilon == 0 and view.delta == 0:
@@ -122,5 +122,5 @@ def who(view: str, mechanism: str) -> tuple[str, str]:
 
 
 def one_in(delta: float) -> str:
-    """Returns a probability as ``1 in N``, rounded up."""
+    """Formats a probability as ``1 in N``. N is rounded down, so the probability is never understated."""
     return "0" if delta == 0 else f"1\N{NO-BREAK SPACE}in\N{NO-BREAK SPACE}{math.floor(1 / delta + 1e-9):,}"

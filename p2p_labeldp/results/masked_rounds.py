@@ -15,7 +15,7 @@ from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 
 def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult]:
-    """Returns the guarantees of the worst group: against the learner alone, with c members, and with all."""
+    """Returns the weakest guarantees against the learner: alone, with tolerated colluders, with all other members."""
     if not groups:
         return []
     found = {"learner": (mechanism.epsilon, "exact: noisy counts; nobody sees a label")}
@@ -27,7 +27,7 @@ def views(mechanism: MaskedCounts, groups: Collection[Group]) -> list[ViewResult
 
 
 def of_rosters(mechanism: MaskedCounts, sizes: Mapping[int, int]) -> tuple[list[ClusterResult], list[ViewResult]]:
-    """Returns the guarantee of each roster, from its size, and the weakest one against each adversary."""
+    """Returns two lists: each roster's guarantee, given its size, and the weakest guarantee against each adversary."""
     groups = {}
     for number, size in sizes.items():
         with suppress(ConfigurationError):  # the members of such a roster refuse it, and release nothing
@@ -47,12 +47,12 @@ def of_rosters(mechanism: MaskedCounts, sizes: Mapping[int, int]) -> tuple[list[
 
 
 def group_of(cluster: int, groups: Collection[int]) -> int:
-    """Returns the group that counted a cluster: the one with its number, or else the one group of all peers."""
+    """Returns the id of the group that a cluster belongs to: the cluster's own id, or 0 if all peers form one group."""
     return cluster if cluster in groups else 0
 
 
 def of_clusters(groups: Sequence[ClusterResult], counted: Iterable[Counted]) -> list[ClusterResult]:
-    """Returns each counted cluster with its summed members and the guarantee of its group."""
+    """Returns for each cluster in ``counted`` its number of members in the sum, and its masking group's guarantee."""
     by_id = {group.id: group for group in groups}
     return [
         msgspec.structs.replace(by_id[group_of(one.cluster, by_id)], id=one.cluster, size=one.members)

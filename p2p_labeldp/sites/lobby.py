@@ -19,21 +19,21 @@ from p2p_labeldp.sites.services import ANSWER_SECONDS
 from p2p_labeldp.sites.site_list import SiteList
 from p2p_labeldp.sites.study import Study
 
-CALL_PULSES = 4  # between two roll calls
+CALL_PULSES = 4  # time between two roll calls, in units of ``Study.pulse``
 
 
 def call_seconds(study: Study) -> float:
-    """Returns how long a direct call of a roll call waits."""
+    """Returns the timeout in seconds for a direct call from one site to another."""
     return min(max(study.phase_seconds / 2, 2.0), ANSWER_SECONDS)
 
 
 def absent_after(study: Study) -> float:
-    """Returns the seconds after its last message in which a site counts as present."""
+    """Returns for how many seconds after its last message a site still counts as present."""
     return 3 * study.pulse + call_seconds(study)
 
 
 def wrong_clock(ahead: float) -> str:
-    """Describes a clock that is too many seconds ahead of the learner's, or behind it. Empty for other clocks."""
+    """Returns a text on how far a site's clock is from the learner's, or "" if the difference is allowed."""
     if abs(ahead) <= ALLOWED_SKEW_SECONDS:
         return ""
     side = "ahead of" if ahead > 0 else "behind"
@@ -41,7 +41,7 @@ def wrong_clock(ahead: float) -> str:
 
 
 def moment(at: float) -> str:
-    """Returns a time as all sites can read it."""
+    """Formats Unix seconds in UTC, because sites can be in different time zones."""
     return f"{datetime.fromtimestamp(at, UTC):%Y-%m-%d %H:%M} UTC"
 
 
@@ -70,17 +70,17 @@ class Lobby:
         self._asked: set[bytes] = set()
 
     def take_list(self, sites: SiteList, now: float) -> None:
-        """Uses a newer site list. The roll call begins again when all sites can have it."""
+        """Adopts a newer site list and cancels the roll call. The next call waits so that sites can fetch the list."""
         self.sites, self.call, self._next_call = sites, b"", now + CALL_PULSES * self._study.pulse
 
     def repeat(self, now: float) -> None:
-        """Opens again after a void round. Missing sites have one phase to come back."""
+        """Reopens the lobby after a void round. Missing sites have the length of one phase to come back."""
         self._next_call, self._repeat_from = now + CALL_PULSES * self._study.pulse, now + self._study.phase_seconds
 
     def hear(self, site: bytes, hello: Hello, now: float) -> None:
-        """Notes the message of an admitted site."""
+        """Records that an admitted site is present, with its clock, version and answer to the roll call."""
         ahead, before = hello.clock - now, self.visits.get(site)
-        if before is not None and abs(before.ahead - ahead) < 2:  # a message that took longer is no news
+        if before is not None and abs(before.ahead - ahead) < 2:  # such a small change is network delay
             ahead = max(ahead, before.ahead)
         self.visits[site] = Visit(now, ahead, hello.version)
         if self.call and site in self._asked:
@@ -89,7 +89,7 @@ class Lobby:
                     self.reaches[site] = hello.reach
 
     def seen(self, now: float) -> set[bytes]:
-        """Returns the admitted sites that have sent a message shortly before ``now``, or later."""
+        """Returns the admitted sites whose last message arrived no earlier than ``now - absent_after(study)``."""
         since = now - absent_after(self._study)
         return {site for site, visit in self.visits.items() if visit.at >= since and site in self.sites.sites}
 
@@ -98,7 +98,7 @@ class Lobby:
         return {site for site in self.seen(now) if not wrong_clock(self.visits[site].ahead)}
 
     def tick(self, now: float) -> LineUp | None:
-        """Begins or ends a roll call. Returns its result if a round starts with it."""
+        """Begins or ends a roll call when due. Returns the roll call's result if a round can start, otherwise None."""
         study, present = self._study, self.present(now)
         longest = CALL_PULSES * study.pulse + (3 + len(study.relays)) * ANSWER_SECONDS
         if not self.call:

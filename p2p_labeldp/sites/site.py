@@ -1,6 +1,7 @@
-"""A site from its application to its receipts: lobby, round, vote, and again the lobby if the round was void.
+"""Runs one site of a study: it applies, waits in the lobby, takes part in a round, votes and sends its reports.
 
-Each step is on disk before the next begins, so the same command continues after a crash or a signal.
+After a void round the site returns to the lobby. Each step is on disk before the next begins, so the same command
+continues after a crash or a signal.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ async def take_part(
     async with AsyncExitStack() as stack:
         services = [(study.learner, invitation.learner), *zip(study.relays, invitation.relays, strict=True)]
         learner, *relays = [await stack.enter_async_context(ServiceClient(*one, keys)) for one in services]
-        # Their own clients: otherwise two sites could use all connections for letters that neither of them fetches.
+        # Fetching has separate clients: otherwise outgoing letters could use up all connections, and none is fetched.
         mailboxes = [await stack.enter_async_context(ServiceClient(*one, keys)) for one in services[1:]]
         client = await stack.enter_async_context(HttpClient())
         application = Application(invitation.digest, name, keys.sealing_public, place, peers)
@@ -97,13 +98,13 @@ class Site:
         return No("not in a round")
 
     async def fetch(self, relay: ServiceClient) -> None:
-        """Answers letters at a relay, from the site's admission on."""
+        """Waits until this site is admitted, then fetches and answers the letters that the relay receives for it."""
         while self._state.keys.peer_id not in self._state.sites.sites:  # noqa: ASYNC110  changes once a pulse at most
             await asyncio.sleep(self._study.pulse / 10)
         await self.routes.fetch(relay)
 
     def labels(self, *, final: bool = False) -> str:
-        """Returns a sentence that says whether labels are spent. ``final``: the current round cannot become void."""
+        """Returns a sentence on whether the site's labels are spent. Set ``final`` once the round's vote is over."""
         state = self._state
         if state.progress.now.opening is not None and not final:
             return "Labels stay in the current round"
@@ -112,16 +113,16 @@ class Site:
         return "Labels free for this study" if state.attempts() else "Labels free"
 
     async def run(self) -> Ending:
-        """Takes part in rounds until one has reports, or no further one is possible."""
+        """Takes part in rounds until the sites vote to send their reports, or no further round is possible."""
         state, progress = self._state, self._state.progress
         while progress.now.ending is None:
             if progress.now.opening is not None:
                 self._round = SiteRound(
                     state, opening.verify(progress.now.opening, state.sites, state.keys), self.routes
                 )
-                await self._play(self._round)
+                await self._run_round(self._round)
             elif state.spent():
-                raise LabelAlreadyReleased("the ledger has a round that is not known to be void")
+                raise LabelAlreadyReleased("labels were already exchanged in a round that is not known to be void")
             elif state.attempts() >= self._study.attempts:
                 void = counted(state.attempts(), "void round")
                 return Ending(Exit.SPENT, f"no report after {void}, the most that the study allows. Labels spent")
@@ -131,7 +132,7 @@ class Site:
             await self._learner.ask(Leave(), Data)
         return progress.now.ending
 
-    async def _play(self, peers: SiteRound) -> None:
+    async def _run_round(self, peers: SiteRound) -> None:
         state, progress, agreed = self._state, self._state.progress, peers.agreed
         why = "this site did not finish the exchange"
         if not progress.now.vote:

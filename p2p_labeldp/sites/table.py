@@ -7,18 +7,22 @@ import math
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data.labels import Example
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import Example
 from p2p_labeldp.sites.study import Study
 
 FIELD = "data.csv"  # as in the errors of the table's reader
 
 
 def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
-    """Returns how a study reads tables. A gap without a value for it is NaN, or the middle of the range."""
+    """Returns the rules for reading the study's columns from a table.
+
+    An empty cell gets the feature's ``missing`` value. If the feature has no such value, the cell becomes NaN, or with
+    ``fill_gaps`` the middle of the feature's range.
+    """
     columns = []
     for name, feature in study.features.items():
         gap = sum(feature.range) / 2 if fill_gaps else math.nan

@@ -1,4 +1,4 @@
-"""One account for everything that was released about the same labels."""
+"""``Accountant``: adds up the privacy loss of all releases of the same labels."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from numbers import Real
 from typing import TYPE_CHECKING, Any, TypeAlias, overload
 
-import msgspec
 import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
 from p2p_labeldp.accounting import planning, targets
 from p2p_labeldp.accounting.ledger import composing, dp_events
-from p2p_labeldp.accounting.ledger.history import AnyRelease, History, Subset
+from p2p_labeldp.accounting.ledger.history import AnyRelease, History
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, NoisySteps, UpdateRounds, colluders_of
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
-from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, LabelDPError, PrivacyError
+from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.studies.arguments import own_errors
 from p2p_labeldp.studies.frames import frame_of
+from p2p_labeldp.studies.saved_account import SavedAccount
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -31,24 +31,9 @@ if TYPE_CHECKING:
 
 Floats: TypeAlias = npt.NDArray[np.float64]
 USUAL_DELTA = 1e-5
-"""Delta that is shown where no cluster size suggests one."""
+"""Delta at which epsilon is shown if no release has clusters, whose size would give the default 1/s^2."""
 LARGEST_SHOWN = 10.0
-"""Epsilon at which a plot ends at the latest."""
-
-
-class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
-    """An account as JSON. It has no label and no peer."""
-
-    version: str
-    """Version of the package that wrote it."""
-    releases: tuple[AnyRelease, ...]
-    """In their order."""
-    together: tuple[Subset, ...]
-    """Releases that some label was in together."""
-    seeded: bool
-    """Whether random values of a release came from a known seed."""
-    budget: tuple[float, float] | None = None
-    """Largest epsilon, and its delta."""
+"""Largest epsilon on the axis of a plot."""
 
 
 class Accountant:
@@ -57,7 +42,7 @@ class Accountant:
     Neighbouring data sets differ in one label. Each adversary has an account of its own, chosen by ``view``:
     ``learner`` (alone), ``learner+1`` (with one member; other numbers are possible), ``learner+all`` (with all members)
     and ``models`` (sees published models only). All releases count as releases of the same labels unless ``peers`` says
-    whose labels they are. Then a label costs only the releases that it was in.
+    whose labels they are. With ``peers``, each label is charged only for the releases that include it.
 
     An accountant is shared, never copied: ``sklearn.base.clone`` and ``copy`` return the same object. In another
     process there is only a copy. It records nothing, because its releases would be missing here.
@@ -99,7 +84,7 @@ class Accountant:
 
         Args:
             cluster_size: Members of the cluster, or of each of several disjoint clusters.
-            epsilon: Target against the learner at 1/s^2, for which the flip probability is planned.
+            epsilon: Target against the learner at delta = 1/s^2 for cluster size s. It sets the flip probability.
             flip_probability: The flip probability, in place of ``epsilon``.
             num_classes: Number of classes.
             tolerated_loss: Share of members that may fail to answer; None if all answer.
@@ -146,7 +131,7 @@ class Accountant:
         """Records a model that a trusted trainer made from the true labels by DP-SGD.
 
         Args:
-            noise_multiplier: Standard deviation of the noise over the clipping norm.
+            noise_multiplier: Standard deviation of the noise, divided by the clipping norm.
             sampling_probability: Probability with which each example is in a batch.
             steps: Number of batches.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
@@ -156,7 +141,8 @@ class Accountant:
             BudgetExhausted: The release would exceed the budget.
             PrivacyError: This is a copy in another process.
         """
-        self.record(_noisy_steps(noise_multiplier, sampling_probability, steps), peers=peers)
+        release = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=steps)
+        self.record(release, peers=peers)
 
     @own_errors
     def updates(
@@ -172,7 +158,7 @@ class Accountant:
         """Records rounds of private model updates, as ``federate`` runs them.
 
         Args:
-            noise_multiplier: Standard deviation of the noise on the sum of reports, over their largest norm.
+            noise_multiplier: Standard deviation of the noise on the sum of reports, divided by their largest norm.
             sampling_probability: Probability with which each peer takes part in a round.
             rounds: Number of rounds.
             report_epsilon: Local epsilon of one report, direction and magnitude together.
@@ -184,24 +170,21 @@ class Accountant:
             BudgetExhausted: The release would exceed the budget.
             PrivacyError: This is a copy in another process.
         """
-        release = UpdateRounds(
-            models=_noisy_steps(noise_multiplier, sampling_probability, rounds),
-            report_epsilon=report_epsilon,
-            reports=rounds if reports is None else reports,
-        )
-        self.record(release, peers=peers)
+        models = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=rounds)
+        reports = rounds if reports is None else reports
+        self.record(UpdateRounds(models=models, report_epsilon=report_epsilon, reports=reports), peers=peers)
 
     def compose(self, event: Any, count: int = 1) -> None:
         """Records a ``DpEvent`` of dp-accounting.
 
         Args:
             event: A Gaussian, Laplace or RandomizedResponse event, PoissonSampled of a Gaussian one, or a Composed or
-                SelfComposed event of these. A noise multiplier is the noise over what one example adds to the result,
-                as there. Here an example is exchanged for another, which is ``REPLACE_ONE`` there.
+                SelfComposed event of these. Noise multipliers have the same meaning as in dp-accounting. The
+                neighbouring relation is its ``REPLACE_ONE``: one example is exchanged for another.
             count: How often it happened.
 
         Raises:
-            UnsupportedComposition: Another event.
+            UnsupportedComposition: The event has another type.
             BudgetExhausted: The release would exceed the budget.
             PrivacyError: This is a copy in another process.
         """
@@ -226,7 +209,7 @@ class Accountant:
     @overload
     def epsilon(self, delta: Sequence[float] | Floats, *, view: str = LEARNER) -> Floats: ...
     def epsilon(self, delta: float | Sequence[float] | Floats | None = None, *, view: str = LEARNER) -> float | Floats:
-        """Epsilon of all releases together, at one delta or at several.
+        """Returns the epsilon of all releases together, at one delta or at several.
 
         Args:
             delta: At least 0 and below 1. Default: 1/s^2 of the smallest cluster.
@@ -247,7 +230,7 @@ class Accountant:
     @overload
     def delta(self, epsilon: Sequence[float] | Floats, *, view: str = LEARNER) -> Floats: ...
     def delta(self, epsilon: float | Sequence[float] | Floats, *, view: str = LEARNER) -> float | Floats:
-        """Delta of all releases together, at one epsilon or at several.
+        """Returns the delta of all releases together, at one epsilon or at several.
 
         Args:
             epsilon: At least 0.
@@ -272,7 +255,7 @@ class Accountant:
         return "exact" if exact else "bound"
 
     def frame(self) -> pd.DataFrame:
-        """A row for each release: what it was, and its own epsilon against the learner."""
+        """Returns a data frame with a row for each release: what it was, and its own epsilon against the learner."""
         delta = self._history.default_delta or USUAL_DELTA
         return frame_of(
             {
@@ -306,7 +289,7 @@ class Accountant:
         return plots.privacy_profiles(epsilons.tolist(), deltas, axes=ax)
 
     def to_pld(self, *, view: str = LEARNER) -> PrivacyLossDistribution:
-        """The privacy loss distribution of all releases, to compose with others in dp-accounting.
+        """Returns the privacy loss distribution of all releases, to compose with others in dp-accounting.
 
         Raises:
             UnsupportedComposition: Nothing was released.
@@ -322,7 +305,7 @@ class Accountant:
         return dp_events.event_of(self._history.largest_counts)
 
     def to_json(self) -> str:
-        """The releases and the budget, without any label or peer id."""
+        """Returns the releases and the budget, without any label or peer id."""
         saved = SavedAccount(
             version=p2p_labeldp.__version__,
             releases=self.parts,
@@ -330,22 +313,18 @@ class Accountant:
             seeded=self._seeded,
             budget=self._budget,
         )
-        return msgspec.json.encode(saved, enc_hook=lambda numpy_number: numpy_number.item()).decode()
+        return saved.to_json()
 
     @classmethod
     def from_json(cls, text: str | bytes) -> Accountant:
-        """The inverse of ``to_json``. Epsilon is computed again. Later releases count for all earlier labels.
+        """Restores an account that ``to_json`` saved.
+
+        Peer ids are not saved, so later releases are charged to all earlier labels.
 
         Raises:
             ConfigurationError: The text is not an account.
         """
-        try:
-            saved = msgspec.json.decode(text, type=SavedAccount)
-        except (msgspec.MsgspecError, LabelDPError) as exc:
-            raise ConfigurationError(f"not an account: {exc}", field="text") from exc
-        counted = {place for subset in saved.together for place in subset}
-        if not saved.together or counted != set(range(len(saved.releases))):
-            raise ConfigurationError("not an account: a release is missing", field="text")
+        saved = SavedAccount.from_json(text)
         found = cls(budget=saved.budget)
         found._history, found._seeded = History(releases=saved.releases, unnamed=saved.together), saved.seeded
         return found
@@ -354,17 +333,17 @@ class Accountant:
         if not self.parts:
             return "Accountant: nothing was released"
         count, most = len(self.parts), max(map(len, self._history.subsets))
-        said = f"Accountant: {count} release{'s' * (count > 1)}"
+        text = f"Accountant: {count} release{'s' * (count > 1)}"
         if most < count:
-            said += f", each label in at most {most}"
+            text += f", each label in at most {most}"
         delta = self._history.default_delta or USUAL_DELTA
-        said += f"; epsilon {places_up(self.epsilon(delta))} at delta {digits_up(delta)} against the learner"
-        said += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
+        text += f"; epsilon {places_up(self.epsilon(delta))} at delta {digits_up(delta)} against the learner"
+        text += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
         if self._seeded:
-            said += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."
+            text += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."
         if self._process != os.getpid():
-            said += "\nThis copy from another process records nothing."
-        return said
+            text += "\nThis copy from another process records nothing."
+        return text
 
     def __sklearn_clone__(self) -> Accountant:
         return self
@@ -379,7 +358,7 @@ class Accountant:
         return _copied, (self.to_json(),)
 
     def _change(self, changed: Callable[[History], History], *, seeded: bool = False) -> None:
-        """Replaces the history, unless the budget forbids it."""
+        """Applies ``changed`` to the history of releases. Raises instead if the result would exceed the budget."""
         if self._process != os.getpid():
             raise PrivacyError(
                 "this accountant is a copy in another process, and the original would miss its releases; use n_jobs=1,"
@@ -404,10 +383,6 @@ def _copied(text: str) -> Accountant:
     return found
 
 
-def _noisy_steps(noise_multiplier: float, sampling_probability: float, steps: int) -> NoisySteps:
-    return NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=steps)
-
-
 def _numbers(values: object, name: str) -> Floats:
     found = np.asarray(values, dtype=object)
     if not all(isinstance(one, Real) and not isinstance(one, bool) for one in found.flat):
@@ -416,7 +391,7 @@ def _numbers(values: object, name: str) -> Floats:
 
 
 def _each(values: object, name: str, of: Callable[[float], float]) -> float | Floats:
-    """A number for a number, an array for an array."""
+    """Applies ``of`` to a number, or to each element of an array."""
     numbers = _numbers(values, name)
     found = [of(float(value)) for value in numbers.flat]
     return np.array(found).reshape(numbers.shape) if numbers.ndim else found[0]

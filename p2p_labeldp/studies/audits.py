@@ -16,16 +16,17 @@ from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.mechanism import Mechanism, Source, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count
+from p2p_labeldp.engines import peer_source, population_source
+from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.randomness import ShareWords
-from p2p_labeldp.reports.rounding import digits_up
+from p2p_labeldp.reports.rounding import digits_up, places_down
 from p2p_labeldp.studies.arguments import check_audited_rounds, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
-from p2p_labeldp.studies.measuring import own_mechanism, peer_source, population_source
-from p2p_labeldp.studies.measuring.peer_source import PEERS, NetworkSource
+from p2p_labeldp.studies.measuring import own_mechanism
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -56,7 +57,7 @@ class Audited(Tabular):
     contract: dict[str, Any] | None = None
 
     def frame(self) -> pd.DataFrame:
-        """A row for each test."""
+        """Returns a data frame with a row for each test."""
         return frame_of(
             {"test": name, "p_value": value, "failed": name in self.failed} for name, value in self.conformance.items()
         )
@@ -64,7 +65,7 @@ class Audited(Tabular):
     def __repr__(self) -> str:
         failed = f": {', '.join(self.failed)}" if self.failed else ""
         return (
-            f"epsilon is at least {self.epsilon_lower:.3f} at delta {digits_up(self.delta)}, with confidence"
+            f"epsilon is at least {places_down(self.epsilon_lower)} at delta {digits_up(self.delta)}, with confidence"
             f" {self.confidence:g}\nverdict {self.verdict}{failed}"
         )
 
@@ -96,7 +97,7 @@ def audit(
         confidence: Confidence of the lower bound.
         seed: Seed of all random choices.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
-        peers: Number of peers in each round of the last two. Default: 256.
+        peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256.
         mechanism: A mechanism of your own in place of an engine: an object with ``classes`` and
             ``sample(labels, rng)``, or ``FILE.py:NAME``. ``masked_counts`` audits the noise of that mechanism.
         on_rounds: Called with the number of further rounds that the population engine has run.
@@ -137,7 +138,7 @@ def audit(
     flip = check_flip_probability(flip_probability)
     if engine == "population":
         if peers is not None:
-            raise ConfigurationError(f"{peers} given; the population engine has no rounds of peers", field="peers")
+            raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
         source = population_source.PopulationSource(
             cluster_size=cluster_size, flip_probability=flip, seed=seed, drawn=on_rounds
         )
@@ -187,13 +188,15 @@ def _noisy_counts(
 def _of_mechanism(
     mechanism: Mechanism | str, cluster_size: int, trials: int, flip: float | None, seed: int, at: dict[str, Any]
 ) -> Audited:
-    """Checks the contract of mechanisms, then audits the mechanism as what it claims to be."""
+    """Checks a user's mechanism against the contract, then audits it: as resampling if it has a flip probability."""
     name = mechanism if isinstance(mechanism, str) else type(mechanism).__name__
     with own_mechanism.blaming(name):
         own = own_mechanism.load(mechanism, flip_probability=flip) if isinstance(mechanism, str) else mechanism
         claimed = getattr(own, "flip_probability", None)
         if flip is not None and claimed != flip:
-            raise ConfigurationError(f"{flip} given, and {name} has {claimed}", field="flip_probability")
+            raise ConfigurationError(
+                f"{flip} given, but the flip probability of {name} is {claimed}", field="flip_probability"
+            )
         held = contract.check(
             own,
             cluster_size=cluster_size,

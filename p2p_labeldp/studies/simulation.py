@@ -15,9 +15,9 @@ from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.mechanisms.masked_feature_sums import squared_sensitivity
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import feature_sums
@@ -64,7 +64,7 @@ class Simulated(Tabular):
 
     @property
     def delta(self) -> float:
-        """Delta of ``epsilon``: 1/s^2 of the smallest cluster."""
+        """Delta of ``epsilon``: 1/s^2, where s is the smallest cluster size."""
         return self._view("learner").delta
 
     @property
@@ -83,7 +83,7 @@ class Simulated(Tabular):
         return self.noisy.counts
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
-        """Most probable class of each row.
+        """Returns the most probable class of each row.
 
         Args:
             X: Features, shape (m, d), encoded as for the training. The columns of a frame are found by their names.
@@ -97,7 +97,7 @@ class Simulated(Tabular):
         return found
 
     def score(self, X: Any, y: npt.ArrayLike) -> float:
-        """Share of rows whose class is predicted. Numbers are compared as numbers: 1, 1.0 and "1" are one class."""
+        """Share of rows that are predicted correctly. Numbers are compared by value: 1, 1.0 and "1" are one class."""
         classes = [_spelling(value) for value in self.label_space.classes]
         index = {spelling: place for place, spelling in enumerate(classes)}
         true = [index.get(_spelling(value), -1) for value in np.asarray(y, dtype=object).ravel().tolist()]
@@ -107,20 +107,21 @@ class Simulated(Tabular):
         return float(np.mean(np.array(true) == np.array(predicted)))
 
     def frame(self) -> pd.DataFrame:
-        """A row for each cluster."""
+        """Returns a data frame with a row for each cluster."""
         return frame_of(msgspec.structs.asdict(cluster) for cluster in self.result.clusters)
 
     def __repr__(self) -> str:
         reported, sizes = self.result.outcomes.get("reported", 0), [cluster.size for cluster in self.result.clusters]
-        said = f"{reported} of {self.result.peers} peers reported"
+        text = f"{reported} of {self.result.peers} peers reported"
         if self.result.views:
-            said += (
-                f", in {len(sizes)} clusters of {min(sizes)} to {max(sizes)}\nepsilon {places_up(self.epsilon)} at"
+            text += (
+                f", in {len(sizes)} cluster{'s' * (len(sizes) != 1)} of {min(sizes)} to {max(sizes)}\n"
+                f"epsilon {places_up(self.epsilon)} at"
                 f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
             )
         if self.result.seed is not None:
-            said += "\nNo privacy: the random values come from a known seed."
-        return said
+            text += "\nNo privacy: the random values come from a known seed."
+        return text
 
     def _view(self, name: str) -> ViewResult:
         for view in self.result.views:
@@ -154,7 +155,7 @@ def simulate(
         y: Private labels, shape (n,).
         data: A configuration, by its name or path. Other arguments replace its values.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
-        epsilon: Target against the learner alone, at 1/s^2.
+        epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows.
         mechanism: ``resampling`` or ``masked_counts``; on the population engine also ``masked_feature_sums``,
             ``uniform_rr`` or ``cluster_rr``. Default: as ``data`` says, otherwise ``resampling``.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
@@ -163,8 +164,8 @@ def simulate(
         test_size: Share of rows that measure the model. Their labels are not protected.
         model: A key of ``p2p_labeldp.learning.erm.MODELS``.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
-        seed: A number or a NumPy generator makes the round repeatable, and void of privacy. None takes random values of
-            the operating system.
+        seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
+            operating system.
         labels: Whether predictions are ``text``, or as the labels were given: numbers, for example.
 
     Raises:
@@ -242,7 +243,7 @@ def _account_of(done: experiment.Run, *, seeded: bool) -> Accountant | None:
 
 
 def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
-    """Each class as ``y`` has it, otherwise as ``classes`` has it."""
+    """Returns the value of each class as it occurs in ``y``, or as in ``classes`` if ``y`` lacks that class."""
     given = np.asarray(y)
     known = {_spelling(value): value for value in [*(classes or label_space.classes), *given.tolist()]}
     values = np.array([known[_spelling(name)] for name in label_space.classes])
@@ -250,7 +251,7 @@ def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | 
 
 
 def _spelling(value: object) -> str:
-    """One text for all spellings of a class, as tables are read: 1 and 1.0, Yes and yes."""
+    """Normalises a label as the table reader does, so that 1 equals 1.0 and Yes equals yes."""
     text = " ".join(str(value).split()).casefold()
     try:
         return f"{float(text):.15g}"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import msgspec
 
-from p2p_labeldp import json_text
+from p2p_labeldp.results import json_text
 
 
 class Accuracy(msgspec.Struct, frozen=True, kw_only=True):
@@ -28,7 +28,7 @@ class Central(msgspec.Struct, frozen=True, kw_only=True):
     peer."""
 
     epsilon: float
-    """Upper bound at ``delta``; infinite without noise."""
+    """Upper bound on epsilon at ``delta``; infinite without noise."""
     delta: float
     """Delta for which ``epsilon`` holds."""
     method: str
@@ -36,24 +36,24 @@ class Central(msgspec.Struct, frozen=True, kw_only=True):
     sigma: float
     """Standard deviation of the noise on each coordinate of the average."""
     noise_multiplier: float
-    """sigma q N / rho."""
+    """Standard deviation of the noise on the sum, divided by the clipping norm: sigma q N / rho."""
     target_epsilon: float
     """Target for epsilon."""
     honest_sigma: float
     """Standard deviation that the target requires."""
     reduced: bool
-    """Whether less noise was added. Then ``epsilon`` holds, and the target is missed."""
+    """Whether less noise was added than the target requires. If so, ``epsilon`` holds but misses the target."""
 
 
 class Local(msgspec.Struct, frozen=True, kw_only=True):
     """Guarantee against the learner, which sees whose report is whose, for the peer that reported most often."""
 
     epsilon: float
-    """Total epsilon of that peer."""
+    """Total epsilon of the peer that reported most often."""
     epsilon_report: float
     """Epsilon of one report, for direction and length."""
     participations: int
-    """Number of reports of that peer."""
+    """Largest number of reports of one peer."""
     participations_mean: float
     """Mean number of reports of all peers."""
     budget: float | None
@@ -61,7 +61,7 @@ class Local(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Reconstruction(msgspec.Struct, frozen=True, kw_only=True):
-    """Bound on how well an adversary with all reports of that peer can guess the direction of its update."""
+    """Bound on guessing the direction of an update from all reports of the peer that reported most often."""
 
     breach_distance: float
     """Largest distance of a successful guess."""
@@ -76,7 +76,8 @@ class Reconstruction(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Masks(msgspec.Struct, frozen=True, kw_only=True):
-    """Under masks, the central guarantee also holds against the learner with some of the peers."""
+    """Guarantees of masked updates against a learner that colludes with peers. The central guarantee holds with up to
+    ``colluders`` such peers."""
 
     colluders: int
     """Number of peers that may be malicious and help the learner."""
@@ -85,7 +86,7 @@ class Masks(msgspec.Struct, frozen=True, kw_only=True):
     share_variance: int
     """Variance of a peer's noise, for updates of norm 1024."""
     epsilon_with_all: float
-    """Upper bound against the learner with more peers, at the same delta: that of a peer's own noise."""
+    """Epsilon, at the same delta, if more than ``colluders`` peers collude. It relies on a peer's own noise only."""
 
 
 class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -94,7 +95,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     engine: str
     """Engine that ran the rounds."""
     peers: int
-    """N."""
+    """Number of peers."""
     model: str
     """Name of the model."""
     dimension: int
@@ -106,7 +107,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     projection: float
     """rho, the norm to which reports are clipped."""
     shrunk_share: float
-    """Largest share of reports that were clipped."""
+    """Worst-case probability that a report is clipped to the norm ``projection``."""
     accuracy: Accuracy
     """Accuracy of the models."""
     central: Central
@@ -130,7 +131,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     complete: bool = True
     """Whether all rounds finished."""
     masks: Masks | None = None
-    """Only with ``updates.masked``; otherwise left out of the JSON."""
+    """Guarantees against colluding peers. Set only with ``updates.masked``, and otherwise left out of the JSON."""
 
 
 def to_json(result: FederatedResult) -> str:

@@ -340,7 +340,7 @@ DECODERS = {
         partial(conducting.handed_over, kind=study.Collected),
         msgspec.msgpack.encode(COLLECTED),
         TransportError,
-        covers=(study.Collected, study.CollectedReport, study.CollectedRoster),
+        covers=(study.Collected, study.CollectedRoster),
     ),
     "what a learner of updates hands over": Case(
         partial(conducting.handed_over, kind=TrainedModel), msgspec.msgpack.encode(TRAINED), TransportError

@@ -295,7 +295,10 @@ def test_an_interrupt_passes_through(monkeypatch):
     ("overrides", "line"),
     [
         (["data.name=nosuch"], "data.name: 'nosuch' given"),
-        (["data.peers=5000"], "data.peers: 5000 given; breast-cancer has 2 to 455 training rows"),
+        (
+            ["data.peers=5000"],
+            "data.peers: 5000 given; 2 to 455 are possible, one for each training row of breast-cancer",
+        ),
         (["clusters.count=61"], "clusters.count: 61 given; 1 to 60"),
         (["clusters.minimum_size=61"], "clusters.minimum_size: 61 given; 1 to 60"),
         (["topology.kind=file", "topology.path=/nonexistent"], "topology.path: '/nonexistent' can't be read"),
@@ -312,7 +315,7 @@ def test_an_impossible_experiment_is_refused_before_anything_starts(monkeypatch,
 
 @pytest.mark.parametrize("overrides", [["policy.epsilon=1"], ["policy.colluders=2", "policy.colluder_epsilon=1"]])
 def test_limits_of_peers_are_refused_on_an_engine_without_peers(overrides):
-    with pytest.raises(ConfigurationError, match="it is peers that keep limits"):
+    with pytest.raises(ConfigurationError, match="this engine has no peers"):
         run_small(*overrides, engine="population", seed=0)
 
 
@@ -329,8 +332,7 @@ def test_a_permutation_is_refused_on_engines_with_peers(monkeypatch, engine):
     with pytest.raises(ConfigurationError) as caught:
         run(small("exchange.kind=permute"), engine=engine, seed=0)
     assert str(caught.value) == (
-        "exchange.kind: 'permute' given; 'resample' is what peers can do, a trusted shuffler exists on the population"
-        " engine only"
+        "exchange.kind: 'permute' given; peers can only 'resample'; a trusted shuffler needs the population engine"
     )
 
 
@@ -397,6 +399,6 @@ def test_more_than_two_classes_give_the_same_result_on_state_machines_and_arrays
 def test_a_flip_probability_too_large_for_the_number_of_classes_is_refused():
     experiment.prepare(config.load("iris", ["mechanism.flip_probability=0.6"]), engine="population", seed=0)
     with pytest.raises(
-        ConfigurationError, match=r"mechanism\.flip_probability: 0\.7 given; 0 to 0\.666667 is possible"
+        ConfigurationError, match=r"mechanism\.flip_probability: 0\.7 given; with 3 classes it must be 0 to 0\.666667"
     ):
         experiment.prepare(config.load("iris", ["mechanism.flip_probability=0.7"]), engine="population", seed=0)

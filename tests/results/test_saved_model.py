@@ -5,9 +5,9 @@ import json
 import numpy as np
 import pytest
 
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn, TableReading
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.learning import erm
 from p2p_labeldp.results import saved_model
 from p2p_labeldp.results.result import Noisy
@@ -64,7 +64,7 @@ def test_damaged_later_and_mixed_files_are_named(tmp_path):
     assert "later version" in refused(tmp_path)
     reading = json.loads(whole[0])
     columns.write_text(json.dumps(reading | {"columns": reading["columns"][:3]}))
-    assert "two runs" in refused(tmp_path)
+    assert "different runs" in refused(tmp_path)
     columns.write_text("{}")
     assert "cannot be read" in refused(tmp_path)
 

@@ -5,61 +5,34 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp import json_text
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, UnsupportedComposition, renaming_field
+from p2p_labeldp.results import json_text
 
 if TYPE_CHECKING:
     from rich.console import RenderableType
 
+Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
+
+_SAME_NAME = (
+    *("alpha", "attack", "calibration", "colluders", "confidence", "delta", "dask", "dimension", "engine", "epsilon"),
+    *("exchange", "jobs", "levels", "log_prior", "max_radius", "members", "participations", "peers", "radius"),
+    *("reports", "rounds", "seed", "size", "sizes", "success", "tolerated_loss", "trials", "wrong"),
+)
 OPTIONS = {
     "cluster_size": "--cluster-size",
     "flip_probability": "--flip",
     "num_classes": "--classes",
     "target_epsilon": "--epsilon",
-    **{
-        name: f"--{name.replace('_', '-')}"
-        for name in (
-            *(
-                "alpha",
-                "attack",
-                "calibration",
-                "colluders",
-                "confidence",
-                "delta",
-                "dask",
-                "dimension",
-                "engine",
-                "epsilon",
-                "exchange",
-                "jobs",
-                "levels",
-            ),
-            *(
-                "log_prior",
-                "max_radius",
-                "members",
-                "participations",
-                "peers",
-                "radius",
-                "reports",
-                "rounds",
-                "seed",
-                "size",
-                "sizes",
-                "success",
-            ),
-            *("tolerated_loss", "trials", "wrong"),
-        )
-    },
+    **{name: f"--{name.replace('_', '-')}" for name in _SAME_NAME},
 }
 """Option that sets each parameter, for error messages."""
 
 MAX_CLUSTER_SIZE = 10**7
-"""Accounts of a cluster of this size take some seconds."""
+"""Largest cluster size that the commands accept. Computing its epsilon takes some seconds."""
 LEAST_FLIP = 1e-300
 
 
@@ -99,33 +72,38 @@ def delta_of(size: int, delta: float | None) -> float:
 
 
 def check_size(size: int) -> int:
-    """Returns the cluster size if accounting for it takes only seconds."""
+    """Returns ``size`` if it is 1 to ``MAX_CLUSTER_SIZE``, for which accounting takes seconds. Otherwise raises."""
     if not 1 <= size <= MAX_CLUSTER_SIZE:
         raise ConfigurationError(f"{size} given; 1 to {MAX_CLUSTER_SIZE} are possible", field="cluster_size")
     return size
 
 
 def check_flip(flip: float) -> float:
-    """Returns the flip probability unless products with it would lose digits. The library checks its other limits."""
+    """Refuses a positive flip probability so small that products with it underflow. The library checks the rest."""
     if 0 < flip < LEAST_FLIP:
         raise ConfigurationError(f"{flip} given; 0, or at least {LEAST_FLIP}, is possible", field="flip_probability")
     return flip
 
 
 def check_colluders(colluders: int, size: int) -> int:
-    """Returns the number of colluding members if at least one member remains to be protected."""
+    """Returns ``colluders`` if it is 0 to ``size`` - 1, so that a member remains to be protected. Otherwise raises."""
     if not 0 <= colluders < size:
         raise ConfigurationError(f"{colluders} given; 0 to {size - 1} are possible", field="colluders")
     return colluders
 
 
+def printable(line: str) -> str:
+    """Replaces control characters by "?", so that text from another party cannot control the terminal."""
+    return "".join(character if character.isprintable() else "?" for character in line)
+
+
 def to_json(record: Mapping[str, Any]) -> str:
-    """One line; an infinity is the string ``inf``, as in a run's result, and NaN is no answer."""
+    """Returns the record as one line of JSON. Infinity becomes the string ``inf``, and NaN raises an error."""
     return json_text.dumps(record)
 
 
 def answer(record: Mapping[str, Any], *tables: RenderableType, as_json: bool) -> None:
-    """Prints the record as JSON, or else the tables, which show the same."""
+    """Prints the record as JSON if ``as_json`` is set. Otherwise prints the tables, which have the same content."""
     if as_json:
         typer.echo(to_json(record))
         return

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 
 UNTRIED = "downloads are tested with a local server; these addresses have never been tried"
 
@@ -71,7 +71,7 @@ def find(name: str) -> ImageSet:
 
 
 def _idx(sums: tuple[str, str, str, str]) -> tuple[tuple[DataFile, ...], tuple[DataFile, ...]]:
-    """Describes the four files of an IDX data set: images of 28 x 28 after 16 bytes, labels after 8."""
+    """Describes the four files of an IDX data set. Image files (28 x 28) have 16 header bytes, label files 8."""
     pairs = []
     for part, rows, (images, labels) in (("train", 60_000, sums[:2]), ("t10k", 10_000, sums[2:])):
         pairs.append(

@@ -11,8 +11,8 @@ from p2p_labeldp.data.datasets import catalogue, formats
 from p2p_labeldp.data.datasets.catalogue import DataFile, ImageSet
 from p2p_labeldp.data.datasets.formats import Bytes
 from p2p_labeldp.data.datasets.local_files import FileState, Found, data_directory, look
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -58,7 +58,8 @@ def read_images(name: str, *, directory: str | Path | None = None, verify: bool 
     (train_pixels, train_labels), (test_pixels, test_labels) = parts
     if train_pixels.shape[1] != test_pixels.shape[1]:
         raise ConfigurationError(
-            f"{name} is altered: its images have {train_pixels.shape[1]} and {test_pixels.shape[1]} pixels",
+            f"{name} is altered: training images have {train_pixels.shape[1]} pixels, but test images"
+            f" have {test_pixels.shape[1]}",
             field="data.name",
         )
     return Images(

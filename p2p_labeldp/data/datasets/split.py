@@ -13,8 +13,8 @@ from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.data.datasets.images import read_images
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.labels import LabelSpace
 from p2p_labeldp.randomness import Stream
 
 SYNTHETIC_PEERS = 1000
@@ -91,7 +91,9 @@ def load(
     held_out = math.ceil(len(labels) * test_share)
     available = len(labels) - held_out
     if peers is not None and peers > available:
-        raise ConfigurationError(f"{peers} given; {name} has 2 to {available} training rows", field="data.peers")
+        raise ConfigurationError(
+            f"{peers} given; 2 to {available} are possible, one for each training row of {name}", field="data.peers"
+        )
     if available < 2:
         raise ConfigurationError(
             f"{test_share!r} leaves {available} training rows; at least 2 are needed", field="data.test_share"
@@ -113,7 +115,9 @@ def _images(
     found = read_images(name, directory=directory, verify=verify)
     available = len(found.train_labels)
     if peers is not None and peers > available:
-        raise ConfigurationError(f"{peers} given; {name} has 2 to {available} training rows", field="data.peers")
+        raise ConfigurationError(
+            f"{peers} given; 2 to {available} are possible, one for each training row of {name}", field="data.peers"
+        )
     train = random.permutation(available)[:peers]
     return Split(
         train_features=found.train_pixels[train] / 255.0,
@@ -148,3 +152,15 @@ def label_space_of(name: str) -> LabelSpace:
     if name not in known_sets:
         raise ConfigurationError(f"{name!r} given; the known names are {', '.join(known())}", field="data.name")
     return known_sets[name].classes
+
+
+def majority(
+    train_labels: npt.NDArray[np.integer], test_labels: npt.NDArray[np.integer], *, label_space: LabelSpace
+) -> float:
+    """Returns the accuracy of always predicting the most frequent training label (the first of equally frequent ones).
+
+    This is the baseline: the accuracy of a model that has learned nothing from the features. It uses true labels, so it
+    exists only where these are known.
+    """
+    commonest = np.bincount(train_labels, minlength=len(label_space)).argmax()
+    return float(np.mean(test_labels == commonest))

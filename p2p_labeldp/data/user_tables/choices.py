@@ -1,4 +1,4 @@
-"""The choices of a table's owner, and the columns that they are about."""
+"""The user's options for reading a table, and the lookup of the columns that they name."""
 
 from __future__ import annotations
 
@@ -12,11 +12,12 @@ from p2p_labeldp.errors import ConfigurationError
 
 READ = "data.read"
 KINDS = ("number", "category")
+_FORMS = "COLUMN:TEXT=READING, COLUMN:number or COLUMN:category"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Choices:
-    """What the owner of a table says about it. What is not given is detected.
+    """The user's options for reading a table. Settings that are not given are detected.
 
     Args:
         classes: The classes, in order.
@@ -42,11 +43,11 @@ class Choices:
 
 @dataclass(slots=True, kw_only=True)
 class ColumnChoice:
-    """What ``Choices.read`` says about one column.
+    """The entries of ``Choices.read`` for one column, parsed.
 
     Args:
         kind: ``number`` or ``category``; None if it is to be detected.
-        texts: The reading of single texts; an empty one is a missing value.
+        texts: The reading of single texts; an empty reading means a missing value.
     """
 
     kind: str | None = None
@@ -54,7 +55,7 @@ class ColumnChoice:
 
 
 def check_column(name: str, rows: Rows, key: str) -> str:
-    """Returns the table's own spelling of a column's name, or raises an error about ``key``."""
+    """Returns a column's name as the table spells it. If there is no such column, the error names setting ``key``."""
     if name in rows.names:
         return name
     folded = [" ".join(other.split()).casefold() for other in rows.names]
@@ -63,7 +64,7 @@ def check_column(name: str, rows: Rows, key: str) -> str:
         return rows.names[folded.index(same)]
     near = difflib.get_close_matches(name, rows.names, n=1, cutoff=0.0)
     listed = ", ".join(rows.names[:12]) + (", ..." if len(rows.names) > 12 else "")
-    raise ConfigurationError(f"no column {name!r}; did you mean {near[0]!r}? there are {listed}", field=key)
+    raise ConfigurationError(f"no column {name!r}; did you mean {near[0]!r}? the columns are {listed}", field=key)
 
 
 def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
@@ -76,7 +77,7 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
 
 
 def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
-    """What ``Choices.read`` says, by column.
+    """Parses the entries of ``Choices.read`` and groups them by column.
 
     Raises:
         ConfigurationError: An entry has another form, or names no column.
@@ -87,22 +88,18 @@ def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
         if name is None:
             stem, colon, _ = entry.partition(":")
             if not colon:
-                raise ConfigurationError(
-                    f"{entry!r} given; COLUMN:TEXT=READING, COLUMN:number or COLUMN:category is needed", field=READ
-                )
+                raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
             name = check_column(stem, rows, READ)
             what = entry[len(stem) + 1 :]
         else:
             what = entry[len(name) + 1 :]
+        text, equals, reading = what.rpartition("=")
+        if what not in KINDS and not (equals and text):
+            raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
         choice = found.setdefault(name, ColumnChoice())
         if what in KINDS:
             choice.kind = what
             continue
-        text, equals, reading = what.rpartition("=")
-        if not equals or not text:
-            raise ConfigurationError(
-                f"{entry!r} given; COLUMN:TEXT=READING, COLUMN:number or COLUMN:category is needed", field=READ
-            )
         if text not in rows.column(name).texts:
             raise ConfigurationError(f"{entry!r} given; no row has {text!r} in column {name!r}", field=READ)
         choice.texts[text] = reading.strip()

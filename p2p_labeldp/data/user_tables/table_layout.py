@@ -24,7 +24,7 @@ ROW_NAMES = "row name"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Header:
-    """Where the names of the columns stand.
+    """The header of a table: its position in the file and its column names.
 
     Args:
         place: Number of records above it.
@@ -41,7 +41,7 @@ class Header:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Table:
-    """Named columns, and how they were found."""
+    """Columns below a header, with their names, the line number of each row, and notes for the user."""
 
     names: list[str]
     columns: list[Cells]
@@ -52,8 +52,8 @@ class Table:
 def header_of(records: Sequence[tuple[int, Record]], width: int, label: str | None = None) -> Header:
     """Finds the header among the first records.
 
-    The first record is the header if it has as many fields as most records, and texts in half of them. A later record
-    must also hold different texts only, or the label's name.
+    The header is the first record with several fields that contains ``label``. Failing that, it is the first record
+    that looks like column names (``_can_be_header``), or otherwise the very first record.
 
     Args:
         records: The first records that are not empty, with their lines.
@@ -108,7 +108,7 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "") -> T
     Args:
         parts: All records of the file, the header among them.
         header: Where it is.
-        separator: What the fields are divided by, in words.
+        separator: Name of the field separator, for error messages.
 
     Raises:
         ConfigurationError: Lines have another number of fields than the header, or there are no rows.
@@ -140,7 +140,10 @@ def _below(parts: Iterable[Part], line: int) -> Iterator[Part]:
 
 
 def _footers(found: Records, width: int, separator: str) -> list[str]:
-    """Accepts single texts below the table, such as its source. Other lines of another width are an error."""
+    """Returns a note on skipped footers: lines below the table with a single text, such as its source.
+
+    Raises an error for any other line that does not have ``width`` fields.
+    """
     last = int(found.lines[-1]) if len(found.lines) else 0
     wrong = [
         (line, record)
@@ -164,7 +167,7 @@ def _footers(found: Records, width: int, separator: str) -> list[str]:
 
 
 def unique(names: list[str]) -> tuple[list[str], list[str]]:
-    """Numbers the names that occur again, with a note for each."""
+    """Makes repeated column names unique by appending a number. Returns the names, and a note for each change."""
     taken, found, notes = set(names), [], []
     seen: Counter[str] = Counter()
     for name in names:

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Protocol
 
 from p2p_labeldp.engines.fault_simulation.faults import AnyFault, Duplication, Latency, Loss, Partition, Reordering
-from p2p_labeldp.engines.virtual import DEFAULT_LATENCY, Machine, VirtualNetwork
+from p2p_labeldp.engines.virtual import DEFAULT_LATENCY, VirtualNetwork, VirtualParty
 from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist, Send
@@ -54,7 +54,7 @@ class _Process:
     __slots__ = ("address", "blocked_until", "disk_seconds", "draining", "machine", "skew", "store", "timer", "waiting")
 
     def __init__(
-        self, machine: Machine, address: Address, store: Callable[[Event], None], skew: float, disk_seconds: float
+        self, machine: VirtualParty, address: Address, store: Callable[[Event], None], skew: float, disk_seconds: float
     ) -> None:
         self.machine = machine
         self.address = address
@@ -101,7 +101,7 @@ class FaultyNetwork(VirtualNetwork):
 
     def begin(
         self,
-        machine: Machine,
+        machine: VirtualParty,
         address: Address,
         *,
         store: Callable[[Event], None],
@@ -124,7 +124,7 @@ class FaultyNetwork(VirtualNetwork):
         self._finish(process)
 
     def alive(self, party: bytes) -> bool:
-        """Whether the party has a process, running or suspended."""
+        """Returns whether the party has a process, running or suspended."""
         return party in self._processes
 
     def kill(self, party: bytes) -> None:

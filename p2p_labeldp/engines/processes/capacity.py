@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from p2p_labeldp.engines import phase_lengths as pace
+from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 from p2p_labeldp.network.learner import MAX_CONNECTIONS
 
 PEER_BYTES = 10_800_000  # private memory and page tables (10.0 MB), and the kernel's other data of a process
 SHARED_BYTES = 300_000_000  # launcher, learner and zygote with all they import: 205 MB for 80 peers
-PEER_PROCESSES = 2  # its only thread, and one in which uvloop looks up addresses
+PEER_PROCESSES = 1  # its only thread
 SHARED_PROCESSES = 16  # launcher, learner and zygote, with the threads of their libraries
 PEER_DESCRIPTORS = 32  # open files of a peer process: its listener, event loop, log and a few connections
 SHARED_DESCRIPTORS = 64  # open files of the learner, besides one connection for each peer
@@ -53,5 +53,5 @@ def of(limits: MachineLimits) -> Capacity:
         peers=peers,
         bound_by=bound_by,
         by=by,
-        round_seconds=pace.phases(peers=peers, engine="processes", cores=limits.cores).total,
+        round_seconds=phase_lengths.phases(peers=peers, engine="processes", cores=limits.cores).total,
     )

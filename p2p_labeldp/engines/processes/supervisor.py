@@ -14,14 +14,13 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from typing import IO, TypeVar
 
 import msgspec
 
-from p2p_labeldp.engines.processes import loopback_addresses as addresses
-from p2p_labeldp.engines.processes import parent_death as lifeline
+from p2p_labeldp.engines.processes import loopback_addresses, parent_death
 from p2p_labeldp.engines.processes.event_pipe import told
 from p2p_labeldp.engines.processes.round_start import END_SECONDS, Opening, Order
 from p2p_labeldp.engines.processes.zygote import PREPARATION, send_batch
@@ -58,7 +57,7 @@ def conduct(
     *,
     learner: str,
     zygote: str,
-    block: addresses.Block,
+    block: loopback_addresses.Block,
     peers: int,
     order: Order,
     specs: Callable[[Address], Sequence[msgspec.Struct]],
@@ -82,41 +81,44 @@ def conduct(
     Raises:
         TransportError: The learner or the zygote did not start, or crashed.
     """
-    lifeline.raise_descriptor_limit()
+    parent_death.raise_descriptor_limit()
     read_fd, write_fd = os.pipe()
     _widen(write_fd)
     processes: list[subprocess.Popen[bytes]] = []
     try:
-        with os.fdopen(read_fd, "rb") as incoming:
+        with os.fdopen(read_fd, "rb") as incoming, ExitStack() as unused:
             host, port = block.address(0)
             learning = _start(learner, write_fd, processes, host, str(port), talks=True)
             assert learning.stdin is not None
             assert learning.stdout is not None
-            where = _announced(learning.stdout)
             batches, zygotes_end = socket.socketpair()
             waiting_fd, opened_fd = os.pipe()  # closed when the round opens, so that peers need not ask repeatedly
+            opened = unused.enter_context(os.fdopen(opened_fd, "wb"))
+            unused.enter_context(batches)
             with zygotes_end, os.fdopen(waiting_fd):
                 fds = zygotes_end.fileno(), waiting_fd
                 forking = _start(zygote, write_fd, processes, *map(str, fds), more_fds=fds)
             os.close(write_fd)
             write_fd = -1
+            where = _announced(learning.stdout)
+            unused.pop_all()  # from here on, their users close them
             opening = Opening(
                 peers=peers,
                 learner=learning.stdin,
                 order=order,
                 give_up=forking.kill,
-                opened=os.fdopen(opened_fd, "wb"),
+                opened=opened,
             )
             threading.Thread(target=_feed, args=(batches, prepare, specs, where, packed), daemon=True).start()
             threading.Thread(target=_stop_after, args=(forking, learning), daemon=True).start()
             handed_over = _Reader(learning.stdout, then=opening.without_learner)
             events: list[Event] = []
             running = peers
-            for fact in told(incoming):  # ends when all processes that can write to the pipe have ended
-                events.append(fact)
-                opening.hear(fact)
-                on_fact(fact)
-                if isinstance(fact, Ended):
+            for event in told(incoming):  # ends when all processes that can write to the pipe have ended
+                events.append(event)
+                opening.hear(event)
+                on_fact(event)
+                if isinstance(event, Ended):
                     running -= 1
                     if running == 0:  # each peer still answers the others
                         os.killpg(forking.pid, signal.SIGTERM)
@@ -132,15 +134,15 @@ def conduct(
                 if pipe is not None:
                     pipe.close()
         block.claim.close()
-    ended = {fact.peer for fact in events if isinstance(fact, Ended)}
+    ended = {event.peer for event in events if isinstance(event, Ended)}
     events += [Ended(peer=i, outcome=Outcome.FAILED, reason=Reason.CRASHED) for i in range(peers) if i not in ended]
-    traffic = [fact for fact in events if isinstance(fact, Traffic)]
+    traffic = [event for event in events if isinstance(event, Traffic)]
     return ProcessOutput(
         facts=events,
         handed_over=data,
         opened=opening.at,
-        messages=sum(fact.messages for fact in traffic),
-        bytes=sum(fact.bytes for fact in traffic),
+        messages=sum(event.messages for event in traffic),
+        bytes=sum(event.bytes for event in traffic),
     )
 
 
@@ -202,13 +204,13 @@ def _feed(
     learner: Address,
     packed: int,
 ) -> None:
-    """Sends the zygote each peer's part. Runs in its own thread, because the zygote takes only what it can fork."""
-    told_peers, preparation = specs(learner), prepare()
+    """Sends the peers' settings to the zygote. Runs in its own thread: the zygote reads only as fast as it forks."""
+    peers, preparation = specs(learner), prepare()
     with batches, suppress(OSError):  # if the zygote is gone, the listener notices
         if preparation is not None:
             send_batch(batches, preparation, kind=PREPARATION)
-        for first in range(0, len(told_peers), packed):
-            send_batch(batches, told_peers[first : first + packed])
+        for first in range(0, len(peers), packed):
+            send_batch(batches, peers[first : first + packed])
 
 
 def _stop_after(zygote: subprocess.Popen[bytes], learner: subprocess.Popen[bytes]) -> None:

@@ -1,6 +1,6 @@
 """The zygote imports everything that a peer needs, and then forks a process for each batch of peers.
 
-Forked processes share the memory of the imported code, so a thousand peers need as much as thirty would otherwise.
+Forked processes share the memory of the imported code, so 1,000 peers need the memory of 30 separate interpreters.
 
 The launcher does not fork itself, because it has threads and the examples of all peers, which every child would
 inherit. The zygote never reads a batch. It gets each one as an open file, and only the child that is forked for the
@@ -31,10 +31,10 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import LocalRound, PeerSpec, of_study
-from p2p_labeldp.engines.processes import parent_death as lifeline
+from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.engines.processes.event_pipe import EventPipe
 from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters
-from p2p_labeldp.network import event_loop as loops
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -44,6 +44,7 @@ from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 WARM_PEERS, WARM_ROUNDS = 12, 20  # the interpreter rewrites a function's bytecode after some eight calls
+YOUNG_OBJECTS = 5000  # between garbage collections; with Python's 700, the objects of pending requests grow old
 NICENESS = 5  # of peers, so that the zygote and the learner still get CPU time
 _decoder = msgspec.msgpack.Decoder(list[PeerSpec])
 
@@ -60,21 +61,23 @@ def main() -> int:
 
 
 def fork_batches(warm: Callable[[], None], run_batch: RunBatch) -> int:
-    """Forks a child for each batch until the socket is closed, then waits for all children.
+    """Forks a child for each batch of peers that the launcher sends. When the launcher closes its socket, waits for all
+    children to exit.
 
     Args:
-        warm: Called before the first fork. It does once what every child will do.
+        warm: Called once before the first fork, to load the code that the children need into memory that they share.
         run_batch: Called in each child.
     """
     parent, facts_fd, batches_fd = map(int, sys.argv[1:4])
-    lifeline.tie(parent)
-    lifeline.raise_descriptor_limit()
+    parent_death.tie(parent)
+    parent_death.raise_descriptor_limit()
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     signal.signal(signal.SIGTERM, signal.SIG_IGN)  # it is for the peers, when all have their outcomes
     me = os.getpid()
     warm()
     gc.collect()
     gc.freeze()  # the collector would write to every shared page
+    gc.set_threshold(YOUNG_OBJECTS)
     with socket.socket(fileno=batches_fd) as batches:
         while (message := _next_message(batches)) is not None:
             kind, batch_fd = message
@@ -110,10 +113,10 @@ def _next_message(batches: socket.socket) -> tuple[bytes, int] | None:
 
 
 def warm_up() -> None:
-    """Does everything that a peer will do a few times before the first fork.
+    """Runs a peer's typical operations a few times before the first fork.
 
     Libraries load some modules at their first use, and the interpreter optimises bytecode while it runs. After this
-    warm-up, all children share the memory for both.
+    warm-up, all children share the loaded modules and the optimised bytecode.
     """
     row = np.zeros((1, 2))
     clustering = Clustering(mean=row[0], scale=row[0] + 1, centroids=row, cluster_of_centroid=np.zeros(1, np.int64))
@@ -127,6 +130,7 @@ def warm_up() -> None:
         deadlines=Deadlines(join=12.0, exchange=16.0, closing=22.0, report=24.0),
         gossip_period=1.0,
         study=True,
+        quorum=WARM_PEERS,
     )
     neighbours = [[(i + 1) % WARM_PEERS] for i in range(WARM_PEERS)]
     features, labels = np.zeros((WARM_PEERS, 2)), np.zeros(WARM_PEERS, np.int64)
@@ -135,11 +139,11 @@ def warm_up() -> None:
     for i in range(WARM_ROUNDS):
         keys.open(keys.seal(keys.sealing_public, b"warm", info=b"up"), info=b"up")
         keys.verify("warm", keys.sign("warm", i.to_bytes(1, "big")))
-    loops.run(talk_to_oneself(keys), parties=1)
+    event_loop.run(talk_to_oneself(keys))
 
 
 async def talk_to_oneself(keys: Keys) -> None:
-    """Sends a few requests to an own server."""
+    """Warms up the HTTP code: starts a temporary server on 127.0.0.1 and sends it a few requests."""
     server = HttpServer(keys.signing_key, lambda _sender, body: body)
     try:
         port = await server.start("127.0.0.1", 0)
@@ -162,7 +166,7 @@ def _child(zygote: int, facts_fd: int, batches_fd: int, batch_fd: int, run_batch
     """Runs a batch of peers in the forked process, and exits."""
     status = 1
     try:
-        lifeline.tie(zygote)
+        parent_death.tie(zygote)
         os.close(batches_fd)
         os.nice(NICENESS)
         with os.fdopen(batch_fd, "rb") as batch:
@@ -179,7 +183,7 @@ def _child(zygote: int, facts_fd: int, batches_fd: int, batch_fd: int, run_batch
 
 def _run_batch(data: bytes, sink: Sink) -> None:
     specs = _decoder.decode(data)
-    loops.run(_run(specs, sink), parties=len(specs))
+    event_loop.run(_run(specs, sink))
 
 
 def _party(spec: PeerSpec) -> PeerSetup:

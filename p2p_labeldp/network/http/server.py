@@ -8,6 +8,7 @@ word, and is signed like every other response:
     400 malformed              not HTTP, a field that we read is repeated, or the handler could not decode the body
     401 authentication_failed  the signature does not verify; the log has the reason
     401 clock_skew S           it verifies, but the clocks differ by more than S seconds
+    403 this_peer_is_too_old…  a peer of version 0.1.0 cannot take part in the learner's round
     404 path, 405 method, 408 slow, 411 length, 413 size, 415 type
     409 replayed               the nonce was used before
     409 roster_mismatch, 422 refused  by the handler
@@ -29,7 +30,7 @@ import ssl
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import cast
+from typing import Any, cast
 
 import aiohttp
 from aiohttp import web
@@ -63,6 +64,7 @@ from p2p_labeldp.network.http.conventions import (
     TOO_MANY,
     Unfit,
     is_encoded,
+    is_of_first_release,
     repeated_field,
 )
 from p2p_labeldp.network.http.rate_limit import Limiter, Rate
@@ -97,8 +99,9 @@ class HttpServer:
         wall_clock: Returns Unix seconds.
         allowed_skew_seconds: Largest accepted difference between a sender's clock and ours.
         max_body_bytes: Longest accepted body.
-        max_connections: Maximum number of connections, TLS handshakes included. A new connection above it replaces one
-            without a whole request, of the address with most of these. A learner needs more connections than a peer.
+        max_connections: Maximum number of connections, TLS handshakes included. A new connection above it replaces a
+            connection with an incomplete request, from the address that has the most such connections. A learner needs
+            more connections than a peer.
         read_timeout_seconds: Time for a request's header, with the TLS handshake; again for its body; and again for the
             client to read the response. An idle connection is closed after this time.
         nonce_capacity: Maximum number of remembered nonces (``NonceCache``).
@@ -123,6 +126,7 @@ class HttpServer:
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self.traffic = TrafficCount()
+        self.refuses_first_release = False
         self._key = key
         self._handler = handler
         self._clock = wall_clock
@@ -135,7 +139,7 @@ class HttpServer:
         self._senders, self._everybody = Limiter(sender_rate), Limiter(total_rate, capacity=1)
         self._buffered = 0
         self._connections: dict[Connection, None] = {}  # the oldest first
-        # Those without a whole request, by address; the one that has waited longest first.
+        # Connections without a whole request, by address; the one that has waited longest first.
         self._arriving: dict[bytes, dict[Connection, None]] = {}
         self._listener: asyncio.Server | None = None
         self._manager: web.Server | None = None
@@ -149,11 +153,14 @@ class HttpServer:
         """
         assert self._listener is None
         try:
+            # uvloop would start a thread to look up even a numeric address, in each of a thousand processes.
+            place: dict[str, Any] = {"host": host, "port": port}
+            if host.replace(".", "").isdigit():
+                place = {"sock": socket.create_server((host, port))}
             self._listener = await asyncio.get_running_loop().create_server(
                 self.connection if tls is None else lambda: Secured(self.connection(), tls),
-                host,
-                port,
                 backlog=ACCEPTED_AT_ONCE,
+                **place,
             )
             for listening in self._listener.sockets:
                 with socket.fromfd(listening.fileno(), listening.family, listening.type) as same:
@@ -196,7 +203,7 @@ class HttpServer:
         return True
 
     def _make_room(self) -> bool:
-        """Closes a connection without a whole request: the oldest of the address that has most of them.
+        """Finds the client address with the most incomplete requests, and closes the connection of the oldest.
 
         Honest clients finish quickly, so neither slow clients nor an address with many connections can keep others out.
         If all connections have a whole request, the oldest one is closed.
@@ -215,7 +222,7 @@ class HttpServer:
             self._empty.set()
 
     def _arrived(self, connection: Connection) -> None:
-        """The connection has a whole request, or has ended."""
+        """Stops counting a connection as waiting for a request: the request is complete or the connection ended."""
         waiting = self._arriving.get(connection.address, {})
         waiting.pop(connection, None)
         if not waiting:
@@ -289,7 +296,7 @@ class HttpServer:
             raise Unfit(413, "size")
         if request.headers.get("expect", "").lower() == "100-continue" and request.version >= aiohttp.HttpVersion11:
             await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
-            request.writer.output_size = 0  # else aiohttp takes this for the response
+            request.writer.output_size = 0  # otherwise aiohttp takes this for the response
         content = request.content
         if content.is_eof():  # most bodies arrive with their header
             return content.read_nowait()
@@ -308,7 +315,7 @@ class HttpServer:
             self._buffered -= length
 
     def _verify(self, request: web.BaseRequest, body: bytes) -> VerifiedRequest:
-        """Returns the sender of a whole request. Its signature is valid and new, and the sender is within its rate."""
+        """Checks a complete request's signature, time and nonce, and its sender's rate limit. Returns the sender."""
         now = self._clock()
         authority, path = _target(request)
         sender = verify_request(
@@ -323,6 +330,8 @@ class HttpServer:
         )
         self._nonces.accept(sender.public, sender.nonce, now=now)
         self._charge(self._senders, sender.public)
+        if self.refuses_first_release and is_of_first_release(request.raw_headers):
+            raise Unfit(403, "this_peer_is_too_old_please_upgrade_it")  # that version prints this word for its user
         return sender
 
     def _refusal(self, request: web.BaseRequest | None, unfit: Unfit) -> web.Response:

@@ -2,12 +2,13 @@
 
 At the exchange deadline each peer that could answer all label requests signs one ready record and gossips it. The
 record says whether the peer holds an answer itself. A peer signs none if it accepted its roster too late, or was
-suspended during the exchange: it may have answered only some of the requests, and the guarantee assumes that a member
+suspended during the exchange. It may then have answered only some requests, but the guarantee assumes that a member
 answers all or none.
 
 A peer reports only if it is ready, its selected member is ready, and at least h ready members hold an answer. The last
 condition is needed because a member cannot notice requests that never arrived. If only p of s members answer, at least
-h members hold an answer with probability P(Bin(s, p/s) >= h). The roster's guarantee includes this probability.
+h members hold an answer with probability P(Bin(s, p/s) >= h). The roster's delta weights the delta of each number of
+answers r >= h by the probability of r answers.
 """
 
 from __future__ import annotations
@@ -68,6 +69,11 @@ class ReadyRecords:
     def follow(self, timetable: bytes) -> None:
         """Counts only ready records whose signers follow this timetable, from now on."""
         self._named = followed(self._roster.digest, timetable)
+
+    @property
+    def timed(self) -> bool:
+        """Whether the peer follows a timetable. If so, its closing phase ends as soon as it has all ready records."""
+        return self._named != self._roster.digest
 
     def declare(self, *, holding: bool) -> None:
         """Signs and adds the peer's own ready record.

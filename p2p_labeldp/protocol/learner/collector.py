@@ -20,14 +20,14 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import replace
 from enum import Enum, auto
 from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Name, Opened, Rejected
-from p2p_labeldp.protocol import report as reports
+from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
@@ -49,6 +49,7 @@ from p2p_labeldp.protocol.messages import (
     Report,
     RosterReply,
 )
+from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.stored_events import AcceptedFrom, Closed, Heard, Rostered, SignedRoster, TimedBy, exported
 from p2p_labeldp.protocol.timetable import open_timetable
 
@@ -71,17 +72,6 @@ TRANSITIONS: dict[tuple[CollectorState, str], CollectorState] = {
     (CollectorState.ACCEPTING, "closing deadline"): CollectorState.ACCEPTING,  # restarted after the first report
     **{(state, "end"): CollectorState.ENDED for state in CollectorState if state is not CollectorState.ENDED},
 }
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class AcceptedReport:
-    """One example for the training: features of the reporting peer, flipped label of an unknown member."""
-
-    reporter: bytes
-    ordinal: int
-    cluster: int
-    features: tuple[float, ...]
-    label: int
 
 
 class Collector(StateMachine):
@@ -149,7 +139,7 @@ class Collector(StateMachine):
         return cls(log=facts, **brought)
 
     def _go(self, event: str) -> None:
-        """Changes the state as the table says.
+        """Moves to the state that the table ``TRANSITIONS`` gives for ``event``.
 
         Raises:
             LocalProtocolError: The table does not allow the event in this state, which stays unchanged.
@@ -172,8 +162,8 @@ class Collector(StateMachine):
         d = self._deadlines
         if not self._log:
             self.observe(self._opening(now))
-        for fact in self._log:
-            self._recall(fact)
+        for event in self._log:
+            self._recall(event)
         if self._log and isinstance(last := self._log[-1], Rostered):  # it may have crashed before it published them
             self._tell(last.at)
         if self.over:
@@ -193,30 +183,31 @@ class Collector(StateMachine):
         ends = (d.join, d.exchange, d.closing, d.report)
         return Opened(peer=self.name, at=at, id=self._keys.peer_id.hex()[:SHORT_ID], deadlines=ends)
 
-    def _recall(self, fact: Event) -> None:
-        match fact:
+    def _recall(self, event: Event) -> None:
+        match event:
             case Heard():
-                self._gathering.recall(fact)
+                self._gathering.recall(event)
             case Rostered():
-                for signed in fact.rosters:
+                for signed in event.rosters:
                     self._enter(signed)
                 self._go("rosters signed")
                 self._gathering.end()
             case TimedBy():
-                ends = open_timetable(fact.timetable, keys=self._keys, opened=self.opened)
+                ends = open_timetable(event.timetable, keys=self._keys, opened=self.opened)
                 self.accepts_from = ends.exchange
             case AcceptedFrom():
-                self.reports[fact.reporter] = AcceptedReport(
-                    reporter=fact.reporter,
-                    ordinal=fact.ordinal,
-                    cluster=fact.cluster,
-                    features=fact.features,
-                    label=fact.label,
+                self.reports[event.reporter] = AcceptedReport(
+                    peer=event.peer,
+                    reporter=event.reporter,
+                    ordinal=event.ordinal,
+                    cluster=event.cluster,
+                    features=event.features,
+                    label=event.label,
                 )
-                self._receipts[fact.reporter] = (fact.report, Receipt(fact.receipt))
+                self._receipts[event.reporter] = (event.report, Receipt(event.receipt))
                 self._go("closing deadline")
             case Closed():
-                self._closed(fact.at)
+                self._closed(event.at)
             case _:
                 pass
 
@@ -281,13 +272,14 @@ class Collector(StateMachine):
             self._early.begin([(self.rosters.get(one), known.members(one)) for one in known], now)
 
     def _on_all_there(self, now: float) -> None:
-        """Joining ends early."""
+        """Ends joining early."""
         if self.state is CollectorState.GATHERING:
             self.clear_alarm("final pull")
             self.hasten_alarm("join", now)
 
     def _on_timetable(self, envelope: bytes, ends: Deadlines, now: float) -> None:
-        """No peer reports before the exchange phase ends. Peers without the timetable report by the manifest."""
+        """Stores the timetable, and accepts reports from the end of its exchange phase on: no peer reports earlier.
+        Peers without the timetable follow the manifest's deadlines."""
         self.persist(TimedBy(peer=self.name, at=now, timetable=envelope))
         self.accepts_from = ends.exchange
         self.set_alarm("closing", ends.exchange)
@@ -295,25 +287,25 @@ class Collector(StateMachine):
     def _tell(self, at: float) -> None:
         """Publishes the events about all rosters, which were signed at ``at``. A restart can publish the same again."""
         for roster in self.rosters.values():
-            for fact in self._about(roster, at):
-                self.observe(fact)
+            for event in self._about(roster, at):
+                self.observe(event)
 
     def _about(self, roster: ClusterRoster, at: float) -> Iterator[Event]:
         return roster.facts(by=self.name, at=at, name_of=self.name_of)
 
     def retell(self, log: Iterable[Event]) -> Iterator[Event]:
-        """Returns the public events before the last restart, as far as the log has them. A program that saves the round
-        needs these, because it only gets later ones. Call it after ``start``."""
+        """Yields the public events from before the last restart, as far as ``log`` has them. A program that saves the
+        round needs them, because it is only sent later events. Call this method after ``start``."""
         known = list(log)
         if known:
             yield self._opening(0.0)
-        for fact in known:
-            match fact:
+        for event in known:
+            match event:
                 case Rostered():
-                    for signed in fact.rosters:
-                        yield from self._about(self.rosters[signed.cluster], fact.at)
+                    for signed in event.rosters:
+                        yield from self._about(self.rosters[signed.cluster], event.at)
                 case AcceptedFrom():
-                    yield from filter(None, [exported(fact)])
+                    yield from filter(None, [exported(event)])
                 case _:
                     pass
 
@@ -347,7 +339,7 @@ class Collector(StateMachine):
             return Refusal("another_round")
         if sender in self._receipts:
             digest, receipt = self._receipts[sender]
-            return receipt if digest == reports.digest(message) else Refusal("second_report")
+            return receipt if digest == report.digest(message) else Refusal("second_report")
         if self.state is not CollectorState.ACCEPTING:
             return Refusal("too_late") if self.state is CollectorState.ENDED else Refusal("not_yet", retry=True)
         cluster = self._cluster_of.get(sender)
@@ -357,7 +349,7 @@ class Collector(StateMachine):
             return Refusal("roster_mismatch")
         assert self._round_keys is not None  # dropped only at the end of the round
         try:
-            content = reports.open_report(
+            content = report.open_report(
                 message,
                 sender,
                 keys=self._round_keys,
@@ -371,14 +363,10 @@ class Collector(StateMachine):
             self._early.release(now)
         return receipt
 
-    def _accept(
-        self, message: Report, content: reports.OpenedReport, *, sender: bytes, cluster: int, now: float
-    ) -> Receipt:
+    def _accept(self, message: Report, content: AcceptedReport, *, sender: bytes, cluster: int, now: float) -> Receipt:
         ordinal, name = self._ordinals[sender], self.name_of(sender)
-        self.reports[sender] = AcceptedReport(
-            reporter=sender, ordinal=ordinal, cluster=cluster, features=content.features, label=content.label
-        )
-        digest, receipt = reports.digest(message), Receipt(reports.sign_receipt(message, sender, keys=self._keys))
+        self.reports[sender] = replace(content, peer=name, ordinal=ordinal, cluster=cluster, reporter=sender)
+        digest, receipt = report.digest(message), Receipt(report.sign_receipt(message, sender, keys=self._keys))
         self._receipts[sender] = (digest, receipt)
         self.persist(
             AcceptedFrom(

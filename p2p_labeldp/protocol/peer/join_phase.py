@@ -71,7 +71,8 @@ class JoinPhase:
         self._gathered(frozenset(self._peer.directory.mates.signers), now)
 
     def end_early(self, now: float) -> None:
-        """Called when the learner sends its roster early. It must list all members known half a gossip period ago."""
+        """Ends the join phase when the roster arrives early. The roster must list all members that this peer knew half
+        a gossip period ago."""
         peer = self._peer
         known = {member for member, since in self._since.items() if since <= now - peer.period / 2}
         self._gathered(self._must_list | known | {peer.keys.peer_id}, now)
@@ -102,7 +103,7 @@ class JoinPhase:
         peer.send(peer.learner, request, self.take_roster, now, peer.deadlines.exchange)
 
     def take_roster(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        """What the learner replied, or sent by itself: its roster, if all is well."""
+        """Checks a roster that the learner sent. After any other reply, the peer asks again or abstains."""
         peer = self._peer
         if peer.state is not PeerState.COMMITTING:
             return
@@ -147,7 +148,7 @@ class JoinPhase:
         self._check_terms(pending, now)
 
     def _check_terms(self, pending: OpenedRoster, now: float) -> None:
-        """Computes the guarantee of a roster with the right members, and accepts or refuses it."""
+        """Recomputes the guarantee of a roster whose member list is checked, and accepts or refuses the roster."""
         peer = self._peer
         try:
             roster.check_guarantee(pending.roster, len(pending.members), peer.opened)

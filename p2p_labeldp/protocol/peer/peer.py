@@ -10,9 +10,9 @@ from collections.abc import Iterable
 from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
 from p2p_labeldp.events import SHORT_ID, Event, Outcome, Reason, Rejected
-from p2p_labeldp.labels import Example, LabelSpace
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import dissemination
@@ -35,8 +35,7 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer import early_phases, probes
-from p2p_labeldp.protocol.peer import restart as restoring
+from p2p_labeldp.protocol.peer import early_phases, probes, restart
 from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
@@ -70,7 +69,7 @@ class Peer(Participant):
         ordinal: Index of the peer in a local run; 0 in a deployment.
         study: True if it joins only local runs, False if it joins only real rounds.
         sequence: Sequence number of its record, larger than at any earlier start with the same key in this round.
-        policy: The peer's limits. It always requires ``label_space`` and ``learner``, unless it has others.
+        policy: The peer's limits. If they name no classes or no learner, ``label_space`` or ``learner`` is required.
         ledger: Earlier releases of its labels. Default: none.
         past: Its last round from its log, if there is one.
         enrolment: Enrolment of this peer, for rounds that need one.
@@ -180,6 +179,7 @@ class Peer(Participant):
             "snapshot": self._joining.on_snapshot,
             "join": self._joining.on_join_deadline,
             "roster": self._joining.on_fetch_roster,
+            early_phases.RECORD_ALARM: self._early.send_record,
             early_phases.ALARM: self._early.on_ask,
             "first ask": self._exchanging.on_first_ask,
             "ask": self._exchanging.on_ask,
@@ -199,7 +199,7 @@ class Peer(Participant):
             facts: Its log, the oldest event first.
             brought: Arguments of the constructor.
         """
-        return cls(past=restoring.read(facts), **brought)
+        return cls(past=restart.read(facts), **brought)
 
     def start(self, now: float) -> None:
         """Joins or resumes the round, ``now`` seconds after its opening.
@@ -229,8 +229,7 @@ class Peer(Participant):
             return
         self._enter(now)
         if self.opened.manifest.quorum:
-            own = Push(self.opened.round_id, Topic.DIRECTORY, (self._own,))
-            self.send(self.learner, own, lambda *_: None, now, d.join)
+            self._early.send_record(now)
         self._set_off(now)
         self.set_alarm("snapshot", d.join - self.period / 2)
         self.set_alarm("join", d.join)
@@ -324,7 +323,7 @@ class Peer(Participant):
 
     @property
     def needed_until(self) -> float:
-        """Until when other members may ask who is ready, also if this peer has its outcome."""
+        """Time until which other members may ask this peer for ready records, even after it has its outcome."""
         return self.deadlines.closing if self.timetable and not self._released else 0.0
 
     def _on_news(self, now: float) -> None:
@@ -386,7 +385,7 @@ class Peer(Participant):
     # -- after a restart -------------------------------------------------------------------------------------------
 
     def _abandon(self, past: Past) -> None:
-        left = restoring.end(
+        left = restart.end(
             past,
             Abandoned(peer=self.name, round_id=past.joined.round_id),
             example=self.example,
@@ -395,8 +394,8 @@ class Peer(Participant):
             randomness=self.randomness,
             ledger=self.ledger,
         )
-        for fact in left:
-            self.persist(fact)
+        for event in left:
+            self.persist(event)
 
     def _resume(self, past: Past, now: float) -> None:
         """Resumes a round as ``restart`` explains. Timers of deadlines that have passed are not set."""
@@ -425,8 +424,7 @@ class Peer(Participant):
             self.set_alarm("join", d.join)
 
     def _announce(self, others: Iterable[Address], now: float) -> None:
-        """Sends the peer's new address to others, once each. They might not ask for it, because they know an old
-        one."""
+        """Sends the peer's new address once to each of ``others``, which may know an old address and not ask again."""
         for address in others:
             if address.peer_id not in self._told:
                 self._told.add(address.peer_id)

@@ -26,7 +26,7 @@ from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, Message, NoSum, Receipt, Refusal, Report
-from p2p_labeldp.protocol.report import OpenedReport
+from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.stored_events import Heard, Replied, SignedRoster, StepEnded
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.adder import Adder
@@ -81,25 +81,25 @@ class SumCollector(Collector):
         """Returns the public events before the last restart, those of the sums included."""
         known = list(log)
         yield from super().retell(known)
-        yield from (fact for fact in known if isinstance(fact, Counted | SumEnded))
+        yield from (event for event in known if isinstance(event, Counted | SumEnded))
 
-    def _recall(self, fact: Event) -> None:
-        super()._recall(fact)
-        match fact:
+    def _recall(self, event: Event) -> None:
+        super()._recall(event)
+        match event:
             case Heard():
-                self._addresses |= {address[0]: Address(*address) for address in fact.addresses}
+                self._addresses |= {address[0]: Address(*address) for address in event.addresses}
             case Replied() | StepEnded():
-                self._sums[fact.group].recall(fact)
+                self._sums[event.group].recall(event)
             case Counted():
-                self.counted[fact.cluster] = fact
+                self.counted[event.cluster] = event
             case SumEnded():
-                self.ended[fact.group] = fact
-                self._sums.pop(fact.group, None)
-                self._untold += self.rosters[fact.group].members
+                self.ended[event.group] = event
+                self._sums.pop(event.group, None)
+                self._untold += self.rosters[event.group].members
 
-    def _keep(self, fact: Event) -> None:
-        self.persist(fact)
-        self._recall(fact)
+    def _keep(self, event: Event) -> None:
+        self.persist(event)
+        self._recall(event)
 
     def _closed(self, at: float) -> None:
         super()._closed(at)
@@ -112,7 +112,7 @@ class SumCollector(Collector):
         self.set_alarm(ALARM, max(now, self._deadlines.join))
 
     def _on_rosters_delivered(self, now: float) -> None:
-        """Sums need no timetable: each step ends when its replies are there."""
+        """Starts the masked sums at once. They need no timetable: each step ends when its replies have arrived."""
         self.set_alarm(ALARM, now)
 
     def _enter(self, signed: SignedRoster) -> None:
@@ -153,7 +153,8 @@ class SumCollector(Collector):
         self.hasten_alarm(ALARM, now)
 
     def _count(self, group: int, adder: Adder, now: float) -> Reason | None:
-        """Stores counts and reports, except those that it stored before a restart. Returns why if it cannot."""
+        """Stores a group's noisy counts and reports, except those stored before a restart. Returns ``BAD_SUM`` if the
+        counts are implausible or a member's features are invalid, otherwise None."""
         assert adder.total is not None
         mechanism, clusters = counts.mechanism_of(self.opened), counts.clusters_of(self.opened, group)
         places: list[list[int]] = [[] for _ in clusters]
@@ -171,7 +172,7 @@ class SumCollector(Collector):
                 self._keep(Counted(peer=self.name, at=now, cluster=cluster, members=len(members), counts=tuple(row)))
             for place, label in zip(members, drawn_labels(row, size=len(members), cluster=cluster), strict=True):
                 if (member := adder.terms.members[place]) not in self.reports:
-                    content = OpenedReport(features=adder.features[place], label=label)
+                    content = AcceptedReport(features=adder.features[place], label=label)
                     self._accept(adder.reports[place], content, sender=member, cluster=cluster, now=now)
         return None
 

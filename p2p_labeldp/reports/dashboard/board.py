@@ -79,7 +79,7 @@ class Kind(StrEnum):
 
 
 class Changes(msgspec.Struct, frozen=True, kw_only=True):
-    """Changes since the version of a viewer.
+    """Dashboard values (cells) that changed since the version that a viewer last received.
 
     Args:
         version: The new version.
@@ -95,7 +95,7 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Board:
-    """The cells of one round. ``now`` is always the time of one monotonic clock, in seconds.
+    """Named values (cells) that the dashboard shows for one round. Every ``now`` is seconds on one monotonic clock.
 
     Args:
         title: Title of the round.
@@ -139,7 +139,7 @@ class Board:
         self._plan(ends)
 
     def hear(self, fact: Event, now: float) -> None:
-        """Takes an event."""
+        """Updates the displayed values with an event of the round."""
         if isinstance(fact, Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
             self._opening = now - fact.at
         self._begun = max(self._begun, _BEGINNINGS.get(type(fact), 0))
@@ -179,12 +179,12 @@ class Board:
             self._set("known", records)
 
     def take(self, usage: Mapping[str, float]) -> None:
-        """Sets the current use of resources, and keeps the maximum of memory."""
+        """Records the current CPU and memory use, and tracks the peak memory use."""
         most = max(usage.get("memory_bytes", 0.0), self._cells.get("resources", {}).get("memory_most", 0.0))
         self._set("resources", {**usage, "memory_most": most})
 
     def training(self) -> None:
-        """Sets the phase in which the model is trained."""
+        """Shows the phase "training": the model is being trained."""
         self._stay("training")
 
     def finish(self, result: Mapping[str, Any]) -> None:
@@ -194,14 +194,14 @@ class Board:
         self._stay("over")
 
     def break_off(self) -> None:
-        """Sets the last phase if the command ends without a result."""
+        """Shows the phase "broken off", unless the round has ended with a result."""
         if self._last_phase != "over":
             self._stay("broken off")
 
     # -- output ----------------------------------------------------------------------------------------------------
 
     def since(self, version: int, now: float) -> Changes:
-        """Returns the changes since ``version``, or all cells if it is 0. Do not change the returned cells."""
+        """Returns the displayed values that changed since ``version``, or all for version 0. Do not modify them."""
         self._follow(now)
         cells = {}
         for name in reversed(self._changed):
@@ -223,7 +223,7 @@ class Board:
         self._changed[name] = self.version
 
     def _cell(self, name: str, make: Callable[[], Any]) -> Any:
-        """Returns a cell that the caller will change, and marks it as changed."""
+        """Returns the displayed value ``name`` for the caller to modify, and marks it as changed."""
         if name not in self._cells:
             self._cells[name] = make()
         self._touch(name)
@@ -249,8 +249,7 @@ class Board:
         self._set("phase", {"name": name, "ends": self._ends})
 
     def _follow(self, now: float) -> None:
-        """Sets the phase by the clock, or a later one that events show, because phases can end early. Other methods end
-        the last phase."""
+        """Sets the current phase from the clock. Phases can end early, so events of a later phase take precedence."""
         if self._last_phase is not None or self._opening is None:
             return
         since = now - self._opening
@@ -261,36 +260,36 @@ class Board:
 
     # -- peers -----------------------------------------------------------------------------------------------------
 
-    def _step(self, fact: Event) -> None:
-        done, bit = self._done.get(fact.peer, 0), _BIT[type(fact)]
+    def _step(self, event: Event) -> None:
+        done, bit = self._done.get(event.peer, 0), _BIT[type(event)]
         if done & bit:
             return
-        self._done[fact.peer] = done | bit
-        step = STEPS[type(fact)]
+        self._done[event.peer] = done | bit
+        step = STEPS[type(event)]
         self._bump("steps", **{step: 1})
-        if isinstance(fact, Joined | Listed | Committed | Accepted):
-            self._cluster_of[fact.peer] = fact.cluster
-        if isinstance(fact, _BY_CLUSTER) and fact.peer in self._cluster_of:
-            row = self._cluster(self._cluster_of[fact.peer])
+        if isinstance(event, Joined | Listed | Committed | Accepted):
+            self._cluster_of[event.peer] = event.cluster
+        if isinstance(event, _BY_CLUSTER) and event.peer in self._cluster_of:
+            row = self._cluster(self._cluster_of[event.peer])
             row[step] = row.get(step, 0) + 1
-        if isinstance(fact, Joined):
+        if isinstance(event, Joined):
             self._known += 1  # its own record
             self._pairs += 2 * row[step] - 1
-            self._converge(fact.at)
-        if isinstance(fact, Held | Accepted):
-            self._mark(fact.at, "answers" if isinstance(fact, Held) else "reports", 1)
-        if self._cells["round"]["graph"] and isinstance(fact.peer, int):
-            self._draw(fact.peer, step, mate=fact.mate if isinstance(fact, Asked) else None)
+            self._converge(event.at)
+        if isinstance(event, Held | Accepted):
+            self._mark(event.at, "answers" if isinstance(event, Held) else "reports", 1)
+        if self._cells["round"]["graph"] and isinstance(event.peer, int):
+            self._draw(event.peer, step, mate=event.mate if isinstance(event, Asked) else None)
 
-    def _end(self, fact: Ended) -> None:
-        if fact.peer in self._ended:
+    def _end(self, event: Ended) -> None:
+        if event.peer in self._ended:
             return
-        self._ended.add(fact.peer)
-        self._bump("outcomes", **{fact.outcome.value: 1})
-        if fact.reason is not None:
-            self._bump("reasons", **{fact.reason.value: 1})
-        if self._cells["round"]["graph"] and isinstance(fact.peer, int) and fact.outcome is not Outcome.REPORTED:
-            self._draw(fact.peer, fact.outcome.value)
+        self._ended.add(event.peer)
+        self._bump("outcomes", **{event.outcome.value: 1})
+        if event.reason is not None:
+            self._bump("reasons", **{event.reason.value: 1})
+        if self._cells["round"]["graph"] and isinstance(event.peer, int) and event.outcome is not Outcome.REPORTED:
+            self._draw(event.peer, event.outcome.value)
 
     def _draw(self, peer: int, step: str, *, mate: Name | None = None) -> None:
         """Changes a peer in the graph: cluster, last step, selected member, and whether it has an answer."""
@@ -305,7 +304,7 @@ class Board:
     # -- gossip and time -------------------------------------------------------------------------------------------
 
     def _converge(self, at: float) -> None:
-        """Sets the share of records that peers have, of all that they need in their clusters."""
+        """Updates the progress of gossip: peer records received, as a share of those that all members need."""
         share = self._known / max(self._pairs, 1)
         self._set("convergence", share)
         if (number := self._bin(at)) is not None:
@@ -320,7 +319,7 @@ class Board:
                 row["whole"] = sum(records >= row["size"] for records in found)
 
     def _mark(self, at: float, what: str, amount: int) -> None:
-        """Adds an amount to the time axis."""
+        """Adds ``amount`` to the counter ``what`` in the timeline's interval that contains the time ``at``."""
         if (number := self._bin(at)) is not None:
             self._bump(f"time/{number}", **{what: amount})
 

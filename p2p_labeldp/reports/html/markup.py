@@ -6,8 +6,8 @@ import math
 from collections.abc import Iterable, Sequence
 from html import escape
 
-from p2p_labeldp.reports import explanations as words
-from p2p_labeldp.reports.html import svg_charts as drawing
+from p2p_labeldp.reports import explanations
+from p2p_labeldp.reports.html import svg_charts
 from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
@@ -21,10 +21,10 @@ def epsilon(value: float) -> str:
 
 
 def delta(value: float) -> str:
-    """Returns a delta, rounded up, also as one in a number. No line ends within it."""
+    """Formats a delta, rounded up, followed by "(1 in N)". Its hyphen does not allow a line break."""
     if value == 0:
         return "0"
-    return f"{digits_up(value).replace('-', HYPHEN)} ({words.one_in(value)})"
+    return f"{digits_up(value).replace('-', HYPHEN)} ({explanations.one_in(value)})"
 
 
 def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | None = None) -> str:
@@ -37,7 +37,7 @@ def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | No
         said: Description for screen readers.
         caption: Text below the figure; by default the description.
     """
-    svg = drawing.framed(drawn, key=key, title=title, description=said)
+    svg = svg_charts.framed(drawn, key=key, title=title, description=said)
     return f"<figure>{svg}<figcaption>{escape(said if caption is None else caption)}</figcaption></figure>"
 
 
@@ -50,3 +50,15 @@ def table(heads: Sequence[str], rows: Iterable[Sequence[str]], *, caption: str) 
     )
     head = f"<thead><tr>{top}</tr></thead>" if top else ""
     return f'<div class="table"><table><caption>{escape(caption)}</caption>{head}<tbody>{body}</tbody></table></div>'
+
+
+def document(title: str, parts: Iterable[str], *, style: str) -> str:
+    """Returns a complete HTML page. Its content security policy forbids scripts and loading other files."""
+    policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
+    head = (
+        '<meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">'
+        f'<meta http-equiv="Content-Security-Policy" content="{policy}"><meta name="color-scheme" content="light dark">'
+        f'<title>{escape(title)}</title><link rel="icon" href="data:,"><style>{style}</style>'
+    )
+    body = "\n".join(part for part in parts if part)
+    return f'<!DOCTYPE html>\n<html lang="en"><head>{head}</head>\n<body><main>\n{body}\n</main></body></html>\n'

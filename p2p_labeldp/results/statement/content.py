@@ -16,11 +16,12 @@ from typing import Any, Literal
 
 import msgspec
 
-from p2p_labeldp import config, json_text
+from p2p_labeldp import config
 from p2p_labeldp.crypto import envelope
 from p2p_labeldp.crypto.identity import PUBLIC_BYTES, SIGNATURE_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.results import json_text
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import ViewResult
 
@@ -47,7 +48,7 @@ class StatedCluster(msgspec.Struct, frozen=True, kw_only=True):
     size: int
     flip_probability: float | None
     holding_minimum: int | None
-    """Null for central mechanisms."""
+    """Minimum number of members that must hold an answer; null for central mechanisms."""
     delta: float
     epsilon: float
     local_epsilon: float
@@ -57,7 +58,7 @@ class StatedCluster(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Statement(msgspec.Struct, frozen=True, kw_only=True):
-    """The signed content."""
+    """Signed content of ``guarantee.json``: settings, outcomes and guarantees of one run."""
 
     format: Literal[1]
     learner: str | None
@@ -89,7 +90,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def has_groups(self) -> bool:
-        """Whether peers added up masked counts. ``clusters`` then lists their groups, which have the rosters."""
+        """Whether peers added up masked counts. If so, ``clusters`` lists the masking groups, one per roster."""
         return self.mechanism.kind == "masked_counts" and self.engine is not Engine.POPULATION
 
     def roster_of(self, cluster: int) -> int:
@@ -198,7 +199,7 @@ def _once_each(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Rejects repeated keys, because programs differ in which of the values they use."""
     found = dict(pairs)
     if len(found) != len(pairs):
-        raise ConfigurationError("has a key twice", field=NAME)
+        raise ConfigurationError("has a key twice in one JSON object", field=NAME)
     return found
 
 

@@ -1,4 +1,4 @@
-"""The compared mechanisms, with their trust and their adversaries.
+"""The compared mechanisms, each with the party that it trusts and the adversary that it protects against.
 
 All have the same epsilon, but it holds against different adversaries. No setting depends on the user's labels: those of
 DP-SGD were chosen on the bundled data sets.
@@ -14,7 +14,7 @@ import numpy as np
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.learning import dp_sgd as dpsgd
+from p2p_labeldp.learning import dp_sgd
 from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.staged_rr import OneStageRR, TwoStageRR
@@ -64,7 +64,7 @@ TWO_STAGE = Method(
     key="two_stage_rr",
     name="RRWithPrior, 2 stages",
     trusted="nobody",
-    releases="noisy labels, told in two turns",
+    releases="noisy labels, released in two stages",
     against="everybody",
 )
 UNIFORM_RR = Method(key="uniform_rr", name="UniformRR", trusted="nobody", releases=NOISY, against="everybody")
@@ -110,15 +110,15 @@ STAGED: dict[str, Callable[[int, float], LabelMechanism]] = {
 
 
 def central_delta(roster_delta: float, trained_on: int) -> float:
-    """Returns the delta of DP-SGD: that of resampling in the smallest cluster, or 1/n if this is smaller.
+    """Returns the delta of DP-SGD: the smaller of 1/``trained_on`` and resampling's delta in the smallest cluster.
 
-    A larger delta would allow the trainer, which sees all rows, to publish a random one.
+    A larger delta would allow the trainer, which sees all rows, to publish a random row.
     """
     return min(roster_delta, 1 / trained_on)
 
 
 def trainer(*, epsilon: float, delta: float) -> DPSGD:
-    """DP-SGD within ``epsilon`` at ``delta`` for tables that differ in one row, exactly.
+    """Returns the DP-SGD settings that exactly meet (``epsilon``, ``delta``) for tables that differ in one row.
 
     Exchanging a row moves a clipped sum by up to twice the clip, and all steps see all rows: together they are one
     Gaussian release, of mu = 2 sqrt(T) over the noise multiplier.
@@ -143,4 +143,4 @@ def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
     weights = chosen.fit(
         (split.train_features - mean) / deviation, split.train_labels, num_classes=len(split.label_space), rng=rng
     )
-    return float(np.mean(dpsgd.predict(weights, (split.test_features - mean) / deviation) == split.test_labels))
+    return float(np.mean(dp_sgd.predict(weights, (split.test_features - mean) / deviation) == split.test_labels))

@@ -23,7 +23,7 @@ NAME = "measure.jsonl"
 
 
 class Kept:
-    """An open file of rows. Made by ``opened``."""
+    """The open file of saved measurements, with one row per cluster size and settings. ``opened`` creates it."""
 
     def __init__(self, descriptor: int, rows: list[Row]) -> None:
         self._descriptor = descriptor
@@ -57,10 +57,10 @@ class Kept:
 
 @contextmanager
 def opened(directory: Path) -> Iterator[Kept]:
-    """Opens the rows of a directory, which is made if there is none.
+    """Opens the file of saved measurements in ``directory``. Creates the directory if it is missing.
 
     Raises:
-        ConfigurationError: No directory to write to, another process that measures there, or a line that is no row.
+        ConfigurationError: The directory cannot be written, another process uses it, or a saved line is invalid.
     """
     try:
         directory.mkdir(parents=True, exist_ok=True)

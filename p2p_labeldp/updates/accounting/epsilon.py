@@ -3,10 +3,11 @@
 *Central.* Each of N peers takes part in a round with probability q, independently. The learner clips each report to
 norm rho, adds the reports up, divides by the expected cohort q N, and adds N(0, sigma^2 I). The divisor is public, and
 the actual cohort size is not. In units of rho this is Gaussian noise of standard deviation z = sigma q N / rho on a
-Poisson sample, T times (``subsampled``). It protects a peer against an adversary that sees the models but not who took
-part. Neighbouring runs contain all reports of a peer or none. That the peer is one of the N is public, because if all
-places are taken, another peer would have its place. A budget that ends a peer's participation only lowers its
-probability to take part, whatever happened before. Two accountants give upper bounds, so the smaller one holds.
+Poisson sample, T times (``subsampled_gaussian``). It protects a peer against an adversary that sees the models but not
+who took part. Neighbouring runs contain all reports of a peer or none. Membership among the N peers counts as public:
+if all N places are taken, another peer would replace an absent peer. A budget that ends a peer's participation only
+lowers its probability to take part, whatever happened before. Two accountants give upper bounds, so the smaller one
+holds.
 
 *Local.* The learner sees which report is whose, so the central guarantee does not apply to it. One report has epsilon
 eps1 + eps2 (``separated``), and t reports have exactly t (eps1 + eps2).
@@ -34,9 +35,13 @@ from typing import Literal
 import numpy as np
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
-from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, SubsampledGaussian, least_noise
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import (
+    SubsampledGaussian,
+    check_supported_delta,
+    least_noise,
+)
 from p2p_labeldp.accounting.guarantee import Guarantee
-from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
+from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, check_number
 from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.updates.mechanisms.output_grid import stretch
@@ -51,13 +56,13 @@ only RDP is used."""
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rounds:
-    """T rounds with N peers and reports of norm at most rho.
+    """Central privacy accountant for T rounds with N peers and reports of norm at most rho.
 
     Args:
         population: N, peers that can take part in each round.
         sampling_rate: q, the probability that a peer takes part in a round; above 0 and at most 1.
-        rounds: T.
-        projection: rho, above 0.
+        rounds: Number of rounds, T.
+        projection: Norm rho to which reports are clipped, above 0.
 
     Raises:
         ConfigurationError: A number is out of range.
@@ -76,15 +81,15 @@ class Rounds:
 
     @property
     def expected_cohort(self) -> float:
-        """q N."""
+        """Expected number of peers that take part in a round, q N."""
         return self.sampling_rate * self.population
 
     def noise_multiplier(self, sigma: float) -> float:
-        """z = sigma q N / rho."""
+        """Returns the noise multiplier z = sigma q N / rho for noise of standard deviation sigma on the average."""
         return check_number(sigma, "sigma", above=0) * self.expected_cohort / self.projection
 
     def sigma(self, noise_multiplier: float) -> float:
-        """sigma = z rho / (q N), of the noise on the average."""
+        """Returns the standard deviation of the noise on the average, z rho / (q N), for the noise multiplier z."""
         return noise_multiplier * self.projection / self.expected_cohort
 
     def epsilon(self, *, sigma: float, delta: float, accountant: Accountant = "tighter") -> float:
@@ -96,29 +101,29 @@ class Rounds:
             accountant: "rdp", "pld", or "tighter" for the smaller bound.
         """
         z = self.noise_multiplier(sigma)
-        return min(_accountants(self.sampling_rate, self.rounds, z, _check_delta(delta), accountant).values())
+        return min(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), accountant).values())
 
     def epsilons(self, *, sigma: float, delta: float) -> dict[str, float]:
-        """Returns upper bounds by the name of the accountant.
+        """Returns each accountant's upper bound on epsilon, keyed by the accountant's name.
 
-        If every peer takes part in every round, this is only ``exact``. Otherwise it is ``rdp``, and ``pld`` unless
-        there is too little noise or there are too many rounds for it.
+        If every peer takes part in every round, the only key is ``exact``. Otherwise the keys are ``rdp`` and ``pld``;
+        ``pld`` is left out if the noise is too small or the rounds are too many for that accountant.
         """
         z = self.noise_multiplier(sigma)
-        return dict(_accountants(self.sampling_rate, self.rounds, z, _check_delta(delta), "tighter"))
+        return dict(_accountants(self.sampling_rate, self.rounds, z, check_supported_delta(delta), "tighter"))
 
     def guarantee(self, *, sigma: float, delta: float) -> Guarantee:
-        """Returns the central guarantee by the tighter accountant, which it names."""
+        """Returns the central guarantee with the smallest epsilon, including the name of its accountant."""
         return guarantee_of(self.epsilons(sigma=sigma, delta=delta), delta=delta)
 
     def sigma_for(self, *, epsilon: float, delta: float, accountant: Accountant = "tighter") -> float:
-        """Returns a sigma for a target (epsilon, delta). The resulting epsilon is at most .2 % below the target.
+        """Returns a sigma for a target (epsilon, delta). The resulting epsilon is at most 0.2% below the target.
 
         Raises:
             ConfigurationError: A number is out of range, or the target requires a noise multiplier above 1,000.
         """
         check_target(epsilon, "epsilon")
-        _check_delta(delta)
+        check_supported_delta(delta)
         return self.sigma(_multiplier_for(self.sampling_rate, self.rounds, epsilon, delta, accountant))
 
 
@@ -130,14 +135,16 @@ def guarantee_of(epsilons: Mapping[str, float], *, delta: float) -> Guarantee:
 
 @lru_cache(maxsize=64)
 def _multiplier_for(rate: float, rounds: int, epsilon: float, delta: float, accountant: Accountant) -> float:
-    """Returns the smallest z for a target, after a search of some seconds. It is the same for every population and
-    rho."""
+    """Returns the smallest noise multiplier for a target. The search takes seconds, so the result is cached.
+
+    It depends neither on the population nor on rho.
+    """
     return least_noise(lambda z: min(_accountants(rate, rounds, z, delta, accountant).values()), epsilon)
 
 
 @lru_cache(maxsize=256)
 def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accountant) -> Mapping[str, float]:
-    """Returns upper bounds by name. They take up to a second, and runs that differ in their seed alone share them."""
+    """Returns the epsilon of each accountant by name. Cached, because the computation takes up to a second."""
     if wanted not in ("tighter", "rdp", "pld"):
         raise ConfigurationError(f"{wanted!r} given; tighter, rdp and pld are possible", field="accountant")
     if rate == 1.0:  # without sampling, T Gaussian mechanisms equal one
@@ -145,7 +152,8 @@ def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accou
     sampled = SubsampledGaussian(noise_multiplier=z, sampling_probability=rate, steps=rounds)
     if wanted == "pld" and z < LEAST_PLD_NOISE:
         raise ConfigurationError(
-            f"noise multiplier {z:g} given; {LEAST_PLD_NOISE:g} and above is possible with pld; use rdp", field="sigma"
+            f"noise multiplier {z:g} given; accountant 'pld' needs at least {LEAST_PLD_NOISE:g}; use 'rdp'",
+            field="sigma",
         )
     of = {}
     if wanted != "pld":
@@ -201,7 +209,7 @@ def side_by_side(rounds: Rounds, *, epsilon: float, delta: float, sigma: float |
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PeerLedger:
-    """Releases of one peer, as far as the learner is concerned, which sees whose they are.
+    """Tracks the local epsilon that one peer has spent against the learner, which knows who sent each report.
 
     Args:
         epsilon: eps1 + eps2, epsilon of one report.
@@ -224,7 +232,7 @@ class PeerLedger:
 
     @property
     def local_epsilon(self) -> float:
-        """t (eps1 + eps2) by basic composition, which is exact here."""
+        """Total epsilon of all reports so far, by basic composition, which is exact here."""
         return self.participations * self.epsilon
 
     @property
@@ -253,8 +261,8 @@ class PeerLedger:
         return PeerLedger(epsilon=self.epsilon, participations=self.participations + 1, budget=self.budget)
 
     def reconstruction(self, log_prior: float) -> ReconstructionBound:
-        """Bounds how well an adversary with all reports can reconstruct data that it could guess with probability
-        e^log_prior before."""
+        """Bounds the probability that an adversary with all reports reconstructs the peer's data. Without the reports,
+        the adversary succeeds with probability e^log_prior."""
         return ReconstructionBound(log_prior=log_prior, epsilon=self.epsilon, participations=self.participations)
 
 
@@ -274,8 +282,8 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
 
     Args:
         mechanism: Mechanism of the peers. All outputs of its direction must have the same norm.
-        projection: rho.
-        radius: Norm of the update; by default the worst one.
+        projection: Norm rho to which reports are clipped.
+        radius: Norm of the update; by default the norm for which clipping is most probable.
 
     Raises:
         ConfigurationError: Outputs of the direction have different norms (PrivUnitG), or a number is out of range.
@@ -284,7 +292,7 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
     length = mechanism.direction.output_norm
     if not math.isfinite(length):
         raise ConfigurationError(
-            "given, but the share of clipped reports is unknown for unbounded norms", field="projection"
+            "the share of clipped reports cannot be computed for a mechanism with unbounded norms", field="projection"
         )
     magnitude = mechanism.magnitude
     outputs = magnitude.outputs()
@@ -304,11 +312,5 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
 
 
 def safe_projection(mechanism: Separated) -> float:
-    """Returns the smallest rho that clips no report: the largest possible output, rounded up and to its grid."""
+    """Returns the smallest rho that clips no report: the largest output norm, with a margin for rounding."""
     return mechanism.output_norm * (1.0 + 1e-9 + stretch(mechanism.dimension))
-
-
-def _check_delta(delta: float) -> float:
-    if check_delta(delta) < LEAST_DELTA:
-        raise ConfigurationError(f"{delta} given; {LEAST_DELTA:g} and above is possible", field="delta")
-    return float(delta)

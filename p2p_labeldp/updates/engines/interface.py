@@ -24,7 +24,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Replay, Secret
-from p2p_labeldp.updates.models import regression as models
+from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.local_update import LocalUpdate
 from p2p_labeldp.updates.models.regression import Model
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
@@ -60,8 +60,8 @@ class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
     local_rate: float = 0.1
 
     def built(self) -> Model:
-        """Model that is trained."""
-        return models.build(self.model, features=len(self.shift), classes=len(self.classes))
+        """Model to train, built from its name and the numbers of features and classes."""
+        return regression.build(self.model, features=len(self.shift), classes=len(self.classes))
 
     def manifest(self, *, run_key: bytes, opened: float, nonce: bytes | None = None) -> FederationManifest:
         """Returns the manifest of a run that opens now."""
@@ -81,7 +81,7 @@ def model_of(manifest: FederationManifest) -> Model:
     Raises:
         ConfigurationError: The model is unknown or has another number of parameters.
     """
-    model = models.build(manifest.model, features=len(manifest.shift), classes=len(manifest.classes))
+    model = regression.build(manifest.model, features=len(manifest.shift), classes=len(manifest.classes))
     if model.dimension != manifest.dimension:
         raise ConfigurationError(
             f"{manifest.dimension} given; {manifest.model} has {model.dimension} parameters", field="dimension"
@@ -107,9 +107,9 @@ def compute_of(
 ) -> Compute:
     """Returns the function that computes one peer's update from a model and its own rows, shapes (m, d) and (m,).
 
-    Finite rows can overflow under the learner's shift and scale. The peer must not stay away then, because a learner
-    could use it to find peers with large features. The update is then not finite, which the peer's state machine
-    handles.
+    Finite rows can overflow under the learner's shift and scale. The peer must not skip the round then, because a
+    learner could use it to find peers with large features. The update is then not finite, which the peer's state
+    machine handles.
 
     Raises:
         ConfigurationError: The features are not finite. The peer finds such data before any round.
@@ -156,7 +156,7 @@ class UpdateStudy:
 
 
 class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
-    """Input of one peer: its seed and number or its secret, its example, and the learner's address.
+    """Input of one peer: its example, the learner's address, and either a seed with its number or a secret.
 
     ``epsilon`` is the largest epsilon of one report that the peer accepts, ``budget`` that of all reports; None: no
     limit.
@@ -211,7 +211,7 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def _no_update(_parameters: Vector) -> Vector:
-    """Replaces the computation of a peer whose policy refuses the run."""
+    """Always raises. Used as the update function of a peer whose number of features differs from the manifest's."""
     raise ConfigurationError("the manifest expects another number of features than the peer has", field="update")
 
 

@@ -16,7 +16,7 @@ from p2p_labeldp.updates.engines.interface import ContributorSpec
 from p2p_labeldp.updates.protocol.manifest import open_federation
 
 NOWHERE = "not-listening", 1
-"""Address that a peer without a listener gives."""
+"""Placeholder address of a peer that accepts no connections."""
 
 
 async def run_contributors(
@@ -31,13 +31,13 @@ async def run_contributors(
         patience: Seconds to wait for the learner to open its run.
     """
 
-    def tell(fact: Event) -> None:
-        if not isinstance(fact, Exchanged):
-            sink(fact)
+    def forward(event: Event) -> None:
+        if not isinstance(event, Exchanged):
+            sink(event)
 
     scout = Scout()
     async with HttpClient() as client:
-        working = asyncio.gather(*(_run(spec, client, tell, scout, patience) for spec in specs))
+        working = asyncio.gather(*(_run(spec, client, forward, scout, patience) for spec in specs))
         stop = asyncio.ensure_future(stopped.wait())
         await asyncio.wait((working, stop), return_when=asyncio.FIRST_COMPLETED)
         for task in (working, stop):

@@ -4,8 +4,8 @@ Definition. Let V have a reference distribution that does not depend on the true
 set of outputs with the same reference probability P for every u. With probability p draw V from the reference
 distribution given the cap, otherwise given its complement. Release Z = V / m with E[V | u] = m u, so that E[Z | u] = u.
 Relative to the reference distribution, V has density p/P on the cap and (1-p)/(1-P) off it. If the first is larger, the
-exact epsilon of local privacy is log(p/(1-p)) + log((1-P)/P). For a given cap it determines p. For a small epsilon,
-where p and P differ only in their last digits, it is more precise than p, so mechanisms store it instead.
+exact epsilon of local privacy is log(p/(1-p)) + log((1-P)/P). For a given cap, this epsilon determines p. Mechanisms
+store the exact epsilon instead of p for precision: at a small epsilon, p and P differ only in their last digits.
 
     mechanism          reference distribution    cap of u
     PrivUnit2          uniform on the sphere     <v, u> >= gamma
@@ -34,7 +34,7 @@ Vector = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Direction(ABC):
-    """Private, unbiased draw of a vector that has length 1 in the mechanism's norm.
+    """Mechanism that releases a private, unbiased estimate of a vector of length 1 in the mechanism's norm.
 
     Args:
         dimension: d, 1 to 10^8.
@@ -54,28 +54,29 @@ class Direction(ABC):
         check_number(self.epsilon_exact, "epsilon_exact", above=0)
         if not self.epsilon_exact <= self.epsilon < math.inf:
             raise ConfigurationError(
-                f"{self.epsilon} given; at least {self.epsilon_exact}, the exact epsilon, is possible", field="epsilon"
+                f"{self.epsilon} given; it must be finite and at least the exact epsilon, {self.epsilon_exact}",
+                field="epsilon",
             )
 
     @property
     @abstractmethod
     def log_cap_mass(self) -> float:
-        """log P."""
+        """Logarithm of the cap's probability P under the reference distribution."""
 
     @property
     @abstractmethod
     def log_complement(self) -> float:
-        """log(1 - P), in full precision."""
+        """Logarithm of the reference probability outside the cap, log(1 - P), in full precision."""
 
     @property
     @abstractmethod
     def log_m(self) -> float:
-        """log m."""
+        """Logarithm of the debiasing constant m: the draw V for a direction u has mean m u, and the output is V / m."""
 
     @property
     @abstractmethod
     def variance(self) -> float:
-        """E|Z - u|^2, Euclidean."""
+        """Mean squared Euclidean error of an output, E|Z - u|^2."""
 
     @property
     @abstractmethod
@@ -96,16 +97,16 @@ class Direction(ABC):
 
     @abstractmethod
     def privatise(self, update: Update, rng: np.random.Generator) -> Vector:
-        """Draws Z for one update, shape (d,), float64. On ``rng`` see ``privunit``."""
+        """Privatises one update and returns shape (d,), float64. ``rng`` must be unpredictable; see ``privunit``."""
 
     @abstractmethod
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Draws Z independently for each row of ``updates``, shape (n, d). The distribution is that of ``privatise``,
+        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
         the random numbers differ."""
 
     @abstractmethod
     def release(self, measured: Measured, scale: float, rng: np.random.Generator) -> Vector:
-        """Draws ``scale`` times Z for a measured update. If its norm is 0, the direction is uniform."""
+        """Returns the update's privatised direction times ``scale``. An update of zeros gets a uniform direction."""
 
     @property
     def log_odds(self) -> float:
@@ -114,12 +115,12 @@ class Direction(ABC):
 
     @property
     def cap_probability(self) -> float:
-        """p. ``log_odds`` is more precise if p is close to 1."""
+        """Probability p of drawing from the cap. ``log_odds`` is more precise if p is close to 1."""
         return math.exp(log_sigmoid(self.log_odds))
 
     @property
     def log_densities(self) -> tuple[float, float]:
-        """Logarithms of the density of V relative to the reference distribution, on the cap and off it."""
+        """Log-densities of the output relative to the reference distribution, on the cap and off it."""
         odds = self.log_odds
         return log_sigmoid(odds) - self.log_cap_mass, log_sigmoid(-odds) - self.log_complement
 
@@ -129,7 +130,7 @@ class Direction(ABC):
 
     @property
     def m(self) -> float:
-        """E[V | u] = m u."""
+        """Debiasing constant m: the draw V for a direction u has mean m u, and the output is V / m."""
         return math.exp(self.log_m)
 
     @property
@@ -139,12 +140,12 @@ class Direction(ABC):
 
     @property
     def squared_length(self) -> float:
-        """u|^2, Euclidean, of the vectors to which ``variance`` applies."""
+        """Squared Euclidean length of the inputs to which ``variance`` applies."""
         return 1.0
 
     @property
     def second_moment(self) -> float:
-        """E|Z|^2, Euclidean."""
+        """Expected squared Euclidean length of an output, E|Z|^2."""
         return self.variance + self.squared_length
 
     def summary(self) -> dict[str, float]:
@@ -161,7 +162,9 @@ class Direction(ABC):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EuclideanDirection(Direction):
-    """Z = (T u + S W) / m, W uniform among the unit vectors orthogonal to u, rounded to a public grid.
+    """Base class of mechanisms for Euclidean unit vectors u.
+
+    The output is Z = (T u + S W) / m, rounded to a public grid. W is a uniform unit vector orthogonal to u.
 
     The vector is normalised here, in double precision, so privacy does not depend on the caller's arithmetic. A vector
     of zeros has no direction and is treated as a uniformly random one. The output is then a mixture of private outputs,
@@ -170,8 +173,10 @@ class EuclideanDirection(Direction):
 
     @abstractmethod
     def parts(self, count: int, rng: np.random.Generator) -> tuple[Vector, Vector | None]:
-        """Draws T and S, each of shape (count,). S is None if the orthogonal part is a Gaussian vector in d - 1
-        dimensions."""
+        """Draws the components T along the true direction and S across it, each of shape (count,).
+
+        S is None if the orthogonal part is a Gaussian vector in d - 1 dimensions.
+        """
 
     def measure(self, update: Update) -> Measured:
         """Checks an update of shape (d,) and measures its Euclidean norm."""
@@ -194,7 +199,7 @@ class EuclideanDirection(Direction):
         return self.release(self.measure(update), 1.0, rng)
 
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Draws Z independently for each row of ``updates``, shape (n, d). The distribution is that of ``privatise``,
+        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
         the random numbers differ."""
         units, _ = self.unit_rows(updates)
         along, across = self.parts(len(units), rng)
@@ -202,7 +207,7 @@ class EuclideanDirection(Direction):
         return on_grid(place_rows(units, along, across, scale, rng), scale)
 
     def release(self, measured: Measured, scale: float, rng: np.random.Generator) -> Vector:
-        """Draws ``scale`` times Z for a measured update."""
+        """Returns the update's privatised direction times ``scale``."""
         along, across = self.parts(1, rng)
         s = None if across is None else float(across[0])
         scale *= math.exp(-self.log_m)

@@ -5,7 +5,8 @@ peer takes zeros. Every peer adds a discrete Gaussian with variance v to each nu
 multiplies it by rho / (1024 q N).
 
 So the learner sees neither an update nor who was sampled, and the guarantee of the subsampled Gaussian mechanism holds
-against it too. ``accounting.gaussian_shares`` says which real Gaussian noise the honest shares are as good as.
+against it too. ``accounting.gaussian_shares`` computes the continuous Gaussian noise that gives the same guarantee as
+the honest peers' discrete noise.
 """
 
 from __future__ import annotations
@@ -28,14 +29,14 @@ Vector = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MaskedAverage:
-    """Parameters of a round's release.
+    """Encodes updates as noisy integers, and decodes their sum as an average.
 
     Args:
-        dimension: d.
-        radius: rho.
-        expected_cohort: q N.
+        dimension: Number of coordinates, d.
+        radius: Norm rho to which updates are clipped.
+        expected_cohort: Expected number of sampled peers, q N.
         group: All N peers.
-        share_variance: v.
+        share_variance: Variance v of the noise that one peer adds to each integer.
 
     Raises:
         ConfigurationError: The sum would not fit into 32 bits.
@@ -55,9 +56,12 @@ class MaskedAverage:
         return total.astype(np.float64) * (self.radius / (GRID * self.expected_cohort))
 
     def to_integers(self, update: Vector) -> Integers:
-        """Returns a finite update as integers. Their squared norm is whole, so rounding cannot lift it over 1024^2."""
+        """Clips a finite update and scales it to integers of norm at most 1024.
+
+        The squared norm is an integer, so floating-point errors cannot lift it above 1024^2.
+        """
         return np.trunc(clip(update, self.radius, self.dimension) / self.radius * GRID).astype(np.int64)
 
     def noise(self, words: ShareWords, *, members: int) -> Integers:
-        """Returns the sum of the noise shares of the first ``members`` peers of ``words``."""
+        """Returns the total noise that the first ``members`` peers add. ``words`` supplies their random bits."""
         return gaussian_noise(self.share_variance, words, members=members, length=self.dimension)

@@ -29,13 +29,13 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
-from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_events, draw_rare_events, just_below
+from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_events, draw_rare_events, just_below, log_sigmoid
 
 Vector = npt.NDArray[np.float64]
 Indices = npt.NDArray[np.int64]
 
 MAX_LEVELS = 1 << 20
-"""Largest k. Rounding then adds at most r_max^2 / 4^21 = 2e-13 r_max^2 to the variance."""
+"""Largest number k of grid intervals. Rounding then adds at most r_max^2 / 4^21 = 2e-13 r_max^2 to the variance."""
 
 MAX_GRID_EPSILON = 40.0
 """Above this epsilon, ScalarRelDP keeps its 13,099 end points. Rounding then adds at most 4.1e-7 r^2 to the
@@ -47,7 +47,7 @@ MIN_RADIUS, MAX_RADIUS = 1e-100, 1e100
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GridScalar(ABC):
-    """Common part of both mechanisms.
+    """Base class of ScalarDP and ScalarRelDP: randomized response on a grid of lengths.
 
     Args:
         epsilon: Epsilon of local privacy, 1e-6 to 1e5.
@@ -69,11 +69,11 @@ class GridScalar(ABC):
 
     @abstractmethod
     def end_points(self, indices: Indices) -> Vector:
-        """Returns e_j for the given indices."""
+        """Returns the lengths e_j on the grid that have the given indices j."""
 
     @abstractmethod
     def lower_index(self, radii: Vector) -> Indices:
-        """Returns i < k with e_i <= r <= e_(i+1) for clipped lengths."""
+        """Returns for each clipped length r the index i < k of its grid interval, e_i <= r <= e_(i+1)."""
 
     @property
     @abstractmethod
@@ -88,7 +88,7 @@ class GridScalar(ABC):
     @property
     @abstractmethod
     def scale(self) -> float:
-        """Factor that turns a shifted index or end point into Z."""
+        """Factor that turns a shifted index or end point into the unbiased output."""
 
     @property
     @abstractmethod
@@ -97,29 +97,28 @@ class GridScalar(ABC):
 
     @property
     def epsilon_exact(self) -> float:
-        """log of the odds of J against any one other index: ``epsilon`` minus a margin for rounding errors."""
+        """Log-odds of the true grid index against any single other index: ``epsilon`` minus a rounding margin."""
         return just_below(self.epsilon)
 
     @property
     def log_replace(self) -> float:
-        """log of the probability k / (e^eps + k) that another index replaces J."""
-        log_ratio = math.log(self.levels) - self.epsilon_exact
-        return log_ratio - math.log1p(math.exp(log_ratio)) if log_ratio < 0.0 else -math.log1p(math.exp(-log_ratio))
+        """log of the probability k / (e^eps + k) that another grid index replaces that of the rounded length."""
+        return log_sigmoid(math.log(self.levels) - self.epsilon_exact)
 
     @property
     def keep_probability(self) -> float:
-        """e^eps / (e^eps + k)."""
+        """Probability that the rounded length is not replaced, e^eps / (e^eps + k)."""
         return -math.expm1(self.log_replace)
 
     @property
     def weight(self) -> float:
-        """lambda = (1-t)/(1+kt): E[e_J'] = lambda r + (1-lambda) mean(e)."""
+        """Weight lambda of the true index in the mixture with a uniform index: (1-t)/(1+kt), t = e^-eps."""
         t = math.exp(-self.epsilon_exact)
         return -math.expm1(-self.epsilon_exact) / (1.0 + self.levels * t)
 
     @property
     def redraw(self) -> float:
-        """1 - lambda = (k+1)t/(1+kt), in full precision."""
+        """Weight of the uniform index in the mixture, 1 - lambda = (k+1)t/(1+kt), in full precision."""
         t = math.exp(-self.epsilon_exact)
         return (self.levels + 1) * t / (1.0 + self.levels * t)
 
@@ -131,7 +130,7 @@ class GridScalar(ABC):
 
     @property
     def output_norm(self) -> float:
-        """Largest possible |Z|."""
+        """Largest possible absolute value of an output."""
         low, high = self.output_range
         return max(-low, high)
 
@@ -140,7 +139,7 @@ class GridScalar(ABC):
         return self._debias(self.end_points(np.arange(self.levels + 1)))
 
     def variance(self, radius: float) -> float:
-        """Returns the exact variance of Z for a length, or for r_max if the length is larger."""
+        """Returns the exact variance of the output for the length ``radius``, clipped to ``max_radius``."""
         r = np.minimum(check_radii(np.array([radius])), self.max_radius)
         i = self.lower_index(r)
         rounding = (r - self.end_points(i)) * np.maximum(self.end_points(i + 1) - r, 0.0)
@@ -204,12 +203,12 @@ class GridScalar(ABC):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScalarDP(GridScalar):
-    """Equally spaced end points e_j = j r_max / k."""
+    """Privatises a length on the equally spaced end points e_j = j r_max / k."""
 
     @classmethod
     def calibrated(cls, *, epsilon: float, max_radius: float, levels: int | None = None) -> ScalarDP:
-        """Returns the mechanism with k = ceil(e^(eps/3)), which is almost optimal for eps >= 2. Below that, k is 1 if
-        that is better."""
+        """Returns the mechanism with ``levels`` grid intervals, by default ceil(e^(eps/3)) up to ``MAX_LEVELS``. The
+        default is almost optimal for eps >= 2. For eps < 2 it is 1 if that gives a smaller worst-case variance."""
         if levels is not None:
             return cls(epsilon=epsilon, max_radius=max_radius, levels=levels)
         exponent = check_epsilon(epsilon) / 3.0
@@ -222,30 +221,26 @@ class ScalarDP(GridScalar):
 
     @property
     def scale(self) -> float:
-        """A of Z = A (J' - b): (1+kt)/(1-t) r_max/k."""
+        """Factor A in the output A (randomized index - b). With t = e^-eps it equals (1+kt)/(1-t) r_max/k."""
         return self.max_radius / self.levels / self.weight
 
     @property
     def offset(self) -> float:
-        """b of Z = A (J' - b): k(k+1)t / (2(1+kt))."""
+        """Offset b in the output A (randomized index - b). With t = e^-eps it equals k(k+1)t / (2(1+kt))."""
         return 0.5 * self.levels * self.redraw
 
     @property
     def grid_mean(self) -> float:
-        """r_max / 2."""
         return 0.5 * self.max_radius
 
     @property
     def grid_variance(self) -> float:
-        """r_max^2 (k+2) / (12 k)."""
         return self.max_radius**2 * (self.levels + 2) / (12.0 * self.levels)
 
     def end_points(self, indices: Indices) -> Vector:
-        """j r_max / k."""
         return indices * self.max_radius / self.levels
 
     def lower_index(self, radii: Vector) -> Indices:
-        """floor(k r / r_max), at most k - 1."""
         return np.minimum(np.floor(radii / self.max_radius * self.levels), self.levels - 1).astype(np.int64)
 
     def _worst_intervals(self) -> Indices:
@@ -254,7 +249,7 @@ class ScalarDP(GridScalar):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScalarRelDP(GridScalar):
-    """Geometric end points 0 and e_j = alpha nu^j, j = 1..k. The last one can exceed r_max.
+    """Privatises a length on the geometric end points 0 and e_j = alpha nu^j, j = 1..k. The last can exceed r_max.
 
     Args:
         nu: Ratio of neighbouring end points, above 1.
@@ -267,14 +262,13 @@ class ScalarRelDP(GridScalar):
 
     def __post_init__(self) -> None:
         super(ScalarRelDP, self).__post_init__()  # slots=True replaces the class, so super() without arguments fails
-        if not 1.0 < self.nu < math.inf:
-            raise ConfigurationError(f"{self.nu} given; a finite number above 1 is possible", field="nu")
-        if not 0.0 < self.alpha < math.inf:
-            raise ConfigurationError(f"{self.alpha} given; a finite positive number is possible", field="alpha")
+        check_number(self.nu, "nu", above=1)
+        check_number(self.alpha, "alpha", above=0)
         last = math.log(self.alpha) + self.levels * math.log(self.nu)
         if not math.log(self.max_radius) <= last + 1e-9 <= math.log(MAX_RADIUS) + 3.0:
             raise ConfigurationError(
-                f"{self.levels} given; alpha nu^levels must reach max_radius, and stay below {MAX_RADIUS:g}",
+                f"{self.levels} given; the last end point, alpha * nu^levels, must be between max_radius and"
+                f" e^3 * {MAX_RADIUS:g}",
                 field="levels",
             )
         points = self.alpha * self.nu ** np.arange(self.levels + 1, dtype=np.float64)
@@ -302,26 +296,23 @@ class ScalarRelDP(GridScalar):
 
     @property
     def scale(self) -> float:
-        """1/lambda of Z = (e_J' - offset) / lambda."""
+        """Factor 1/lambda in the output (randomized end point - offset) / lambda; lambda is ``weight``."""
         return 1.0 / self.weight
 
     @property
     def offset(self) -> float:
-        """(1 - lambda) mean(e)."""
+        """Bias that the uniform index adds to an end point, (1 - lambda) mean(e)."""
         return self.redraw * self.grid_mean
 
     @property
     def grid_mean(self) -> float:
-        """Mean of the end points."""
         return float(self._points.mean())
 
     @property
     def grid_variance(self) -> float:
-        """Variance of an end point drawn uniformly."""
         return float((self._points / self.max_radius).var()) * self.max_radius**2
 
     def end_points(self, indices: Indices) -> Vector:
-        """0 and alpha nu^j."""
         return self._points[indices]
 
     def lower_index(self, radii: Vector) -> Indices:
@@ -339,11 +330,12 @@ def check_radii(radii: npt.ArrayLike) -> Vector:
     values = np.asarray(radii)
     if values.dtype.kind not in "iuf" or values.ndim != 1:
         raise ConfigurationError(
-            f"{values.dtype} of {values.ndim} dimensions given; numbers are needed", field="radius"
+            f"{values.dtype} of {values.ndim} dimensions given; a one-dimensional array of numbers is needed",
+            field="radius",
         )
     values = values.astype(np.float64)
     if not bool(np.all(np.isfinite(values) & (values >= 0.0))):
         raise ConfigurationError(
-            "a negative, NaN or infinite magnitude given; finite ones from 0 are possible", field="radius"
+            "a length is negative, NaN or infinite; finite numbers of at least 0 are possible", field="radius"
         )
     return values

@@ -34,8 +34,7 @@ class Model(Protocol):
         ...
 
     def initial(self, seed: int) -> Vector:
-        """Returns the initial parameters, shape (dimension,). They are public, so the seed can be known to
-        everybody."""
+        """Returns the initial parameters, shape (dimension,). They are public, so the seed need not be secret."""
         ...
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
@@ -76,7 +75,7 @@ class LogisticRegression:
         return np.zeros(self.dimension)
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
-        """Returns the mean of (p - y) (x, 1) over the rows."""
+        """Returns the gradient of the mean loss: the mean of (probability of class 1 - label) (x, 1) over rows x."""
         with np.errstate(over="ignore", invalid="ignore"):  # the caller refuses the result before clipping
             gaps = _sigmoid(features @ parameters[:-1] + parameters[-1]) - labels
             return np.append(gaps @ features, gaps.sum()) / len(labels)
@@ -112,7 +111,7 @@ class MultinomialRegression:
         return np.zeros(self.dimension)
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
-        """Returns the mean of (p - e_y) (x, 1)^T over the rows, flattened class by class."""
+        """Returns the mean of (class probabilities - one-hot label) (x, 1)^T over rows x, flattened class by class."""
         with np.errstate(over="ignore", invalid="ignore"):
             logits = self._logits(parameters, features)
             gaps = np.exp(logits - logits.max(axis=1, keepdims=True))
@@ -142,7 +141,7 @@ def _logistic(features: int, classes: int) -> Model:
 
 
 MODELS: dict[str, Callable[[int, int], Model]] = {"logistic_regression": _logistic}
-"""From a name in a manifest to a function of the numbers of features and classes."""
+"""Factory for each model name that a manifest can contain. It takes the numbers of features and classes."""
 
 
 def build(name: str, *, features: int, classes: int) -> Model:

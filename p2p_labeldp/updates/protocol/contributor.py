@@ -160,7 +160,7 @@ class Contributor(StateMachine):
     # -- polling ---------------------------------------------------------------------------------------------------
 
     def _go(self, event: str) -> None:
-        """Changes the state by the table.
+        """Moves to the state that ``TRANSITIONS`` gives for ``event``.
 
         Raises:
             LocalProtocolError: The transition is illegal; nothing has changed.
@@ -205,11 +205,7 @@ class Contributor(StateMachine):
         self._go("trained")
         self.model = last.parameters
         answered = self.ledger.last(self.opened.run_id) >= 0
-        self.outcome = (
-            Ended(peer=self.name, at=now, outcome=Outcome.REPORTED)
-            if answered
-            else Ended(peer=self.name, at=now, outcome=Outcome.LATE)
-        )
+        self.outcome = Ended(peer=self.name, at=now, outcome=Outcome.REPORTED if answered else Outcome.LATE)
         self.observe(self.outcome)
 
     def _reject(self, about: str, now: float) -> None:
@@ -245,9 +241,9 @@ class Contributor(StateMachine):
         if current.number <= self.ledger.last(run_id):
             self._reject(f"a second model for round {current.number}, or a round that was over", now)
             return None
-        level = self.opened.mechanism.epsilon
+        epsilon = self.opened.mechanism.epsilon
         word = self._randomness.sampling_word(round_id=current.round_id, number=current.number)
-        counts = self.opened.manifest.takes_part(word) and self.ledger.affords(self._data_id, level)
+        counts = self.opened.manifest.takes_part(word) and self.ledger.affords(self._data_id, epsilon)
         privatised = self._privatised(current, now)  # always: the duration must not show whether the peer takes part
         entry = ContributedAs(
             peer=self.name,
@@ -256,7 +252,7 @@ class Contributor(StateMachine):
             run_id=run_id,
             round_id=current.round_id,
             data_id=self._data_id,
-            epsilon=level if counts else 0.0,
+            epsilon=epsilon if counts else 0.0,
             box=seal_contribution(
                 privatised if counts else None,
                 ordinal=self._ordinal,

@@ -22,8 +22,8 @@ from msgspec import Meta
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.crypto.sealing import box_info, check_public
+from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, MalformedMessage
-from p2p_labeldp.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 from p2p_labeldp.updates.accounting.epsilon import Rounds
@@ -96,7 +96,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
 
     @property
     def planned(self) -> Rounds:
-        """The rounds as they are accounted for."""
+        """Inputs of privacy accounting: population, sampling rate, number of rounds and projection."""
         return Rounds(
             population=self.population,
             sampling_rate=self.sampling_rate,
@@ -106,7 +106,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
 
     @property
     def average(self) -> NoisyAverage:
-        """Computes the average of a round's reports."""
+        """Mechanism with which the learner clips and averages a round's reports and adds noise."""
         return NoisyAverage(
             dimension=self.dimension,
             projection=self.projection,
@@ -115,7 +115,8 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
         )
 
     def takes_part(self, word: int) -> bool:
-        """Returns whether a peer with this sampling word takes part. The probability is q, or less by at most 2^-64."""
+        """Returns whether a peer that drew the uniform 64-bit number ``word`` takes part. The probability is
+        ``sampling_rate``, or less by at most 2^-64."""
         return word < int(self.sampling_rate * 2**64)
 
     def step(self, parameters: Vector, average: Vector) -> Vector:
@@ -222,7 +223,7 @@ def open_round(envelope: bytes, *, of: OpenedFederation, keys: KeyRing) -> Opene
         raise MalformedMessage("the opening belongs to another run")
     parameters = _vector(opening.parameters, of.manifest.dimension)
     if not (np.abs(parameters) <= LARGEST_PARAMETER).all():  # NaN compares false
-        raise MalformedMessage(f"parameters up to {LARGEST_PARAMETER:g} are needed")
+        raise MalformedMessage(f"a model parameter is NaN or exceeds {LARGEST_PARAMETER:g} in size")
     return OpenedRound(round_id=hashlib.sha256(envelope).digest(), number=opening.number, parameters=parameters)
 
 
@@ -238,7 +239,7 @@ def seal_contribution(
 def open_contribution(
     box: bytes, *, peer_id: bytes, dimension: int, round_id: bytes, keys: KeyRing
 ) -> tuple[int, Vector | None]:
-    """Decrypts a peer's answer; returns its number and its update, or None if it has none.
+    """Decrypts a peer's answer; returns the peer's number and its update. The update is None if it sent none.
 
     Raises:
         AuthenticationFailed: Decryption failed, or the answer was made for another peer or round.
@@ -257,12 +258,12 @@ def _info(round_id: bytes, peer_id: bytes) -> bytes:
 
 def _vector(data: bytes, dimension: int) -> Vector:
     if len(data) != 8 * dimension:
-        raise MalformedMessage(f"{dimension} doubles are needed")
+        raise MalformedMessage(f"a vector has {len(data)} bytes; {dimension} doubles are needed")
     return np.frombuffer(data, dtype="<f8").astype(np.float64)
 
 
 def _signed(kind: str, envelope: bytes, keys: KeyRing, learner: bytes) -> bytes:
     signed = keys.verify(kind, envelope, max_bytes=MAX_ENVELOPE_BYTES)
     if signed.peer_id != learner:
-        raise AuthenticationFailed(f"a {kind} that the learner did not sign")
+        raise AuthenticationFailed(f"the {kind} is not signed by the learner")
     return signed.payload

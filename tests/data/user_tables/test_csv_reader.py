@@ -37,7 +37,7 @@ def test_a_given_encoding_is_used(tmp_path):
     path = written(tmp_path, "имя,label\nа,б\n".encode("koi8-r"))
     assert read(path, encoding="koi8-r").names == ["имя", "label"]
     assert read(path).names != ["имя", "label"]
-    assert "data.encoding: 'utf-8' given; the file is in another one" in refused(
+    assert "data.encoding: 'utf-8' given; the file has another encoding" in refused(
         tmp_path, path.read_bytes(), encoding="utf-8"
     )
     assert "data.encoding: 'klingon' given; there is no such encoding" in refused(
@@ -85,7 +85,7 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
         (b"", "the file is empty"),
         (b" \n\n", "the file is empty"),
         (b"a,label\n", "has a header and no rows"),
-        (b"alone\n1\n2\n", "no comma, semicolon, tab or bar divides its lines"),
+        (b"alone\n1\n2\n", "no comma, semicolon, tab or bar divides the file's lines"),
         (b"a,b,label\n1,2,x\n1,2,3,y\n", "line 3 has 4 fields and the header 3; put quotes around"),
         (b"a,label\n1,x\n2\n", "line 3 has 1 field and the header 2"),
         (b"5.1,3.5,0\n4.9,3.0,1\n", "holds numbers (5.1, 3.5, 0, ...) and no names; add a header line"),
@@ -93,7 +93,7 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
         (b"PK\x03\x04rest", "'table.csv' is damaged: its end is missing"),
         (b"\x1f\x8brest", "'table.csv' is damaged: its end is missing"),
         (b"%PDF-1.7", "'table.csv' is a PDF; ask for the table it was made from"),
-        (bytes(range(256)) * 4, "the file is no text"),
+        (bytes(range(256)) * 4, "the file is not text"),
     ],
 )
 def test_a_file_without_a_table_is_refused_in_one_sentence_that_says_what_to_do(tmp_path, content, sentence):

@@ -176,8 +176,8 @@ def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, 
         ("no_such_module:mine", "no_such_module can't be imported: ModuleNotFoundError: No module named"),
         ("no/such.py:mine", "no/such.py can't be imported: FileNotFoundError"),
         ("{}:Nothing", "{} has no Nothing"),
-        ("{}:number", "number can't be made: TypeError"),
-        ("json:JSONDecoder", "JSONDecoder is no mechanism: it needs classes and sample(labels, rng)"),
+        ("{}:number", "calling number to create the mechanism failed: TypeError"),
+        ("json:JSONDecoder", "JSONDecoder is not a mechanism: it needs classes and sample(labels, rng)"),
         ("{}:Raises", "{}:Raises raised KeyError: 'no such label\\nreally' (mine.py, line "),
     ],
 )
@@ -192,7 +192,7 @@ def test_an_invalid_mechanism_is_refused_in_one_line(capsys, mine, reference, li
 
 
 def test_only_a_resampling_mechanism_can_be_measured(mine):
-    with pytest.raises(ConfigurationError, match="the audit command takes it"):
+    with pytest.raises(ConfigurationError, match="use the audit command"):
         own_mechanism.load_flipping(mine("Response"))
     assert own_mechanism.load_flipping(mine("Right")).classes == 2
 
@@ -200,7 +200,7 @@ def test_only_a_resampling_mechanism_can_be_measured(mine):
 @pytest.mark.parametrize(
     ("more", "line"),
     [
-        (["--flip", "0.3"], "--flip: 0.3 given, and"),
+        (["--flip", "0.3"], "--flip: 0.3 given, but the flip probability of"),
         (["--engine", "virtual"], "--engine: 'virtual' given"),
         (["--peers", "64"], "--peers: 64 given"),
     ],

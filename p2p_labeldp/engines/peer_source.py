@@ -19,7 +19,7 @@ import numpy.typing as npt
 from p2p_labeldp.auditing import Rounds, rounds_of_facts
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines import phase_lengths as pace
+from p2p_labeldp.engines import phase_lengths
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Name
@@ -48,7 +48,7 @@ class NetworkSource:
     Args:
         engine: One of ``ENGINES``.
         cluster_size: s, from 2 to the largest size of a roster.
-        flip_probability: f.
+        flip_probability: Probability that a member flips its label.
         seed: Seed of the run. Each round's seed derives from it, the cluster size and the round's number.
         peers: Largest number of peers in a round. A round has at least one cluster.
         playing: Called when a round begins, with its number and the number of rounds.
@@ -69,7 +69,7 @@ class NetworkSource:
             raise ConfigurationError(f"{self.engine!r} given; one of {', '.join(ENGINES)} is needed", field="engine")
         if not LEAST_SIZE <= self.cluster_size <= MAX_CLUSTER_SIZE:
             raise ConfigurationError(
-                f"{self.cluster_size} given; {LEAST_SIZE} to {MAX_CLUSTER_SIZE} are possible among real peers",
+                f"{self.cluster_size} given; a cluster of real peers needs {LEAST_SIZE} to {MAX_CLUSTER_SIZE} members",
                 field="cluster_size",
             )
         if not LEAST_SIZE <= self.peers <= MAX_PEERS:
@@ -81,45 +81,48 @@ class NetworkSource:
         return max(1, self.peers // self.cluster_size)
 
     def whole_rounds(self, trials: int) -> int:
-        """Rounds ``trials`` up to a number of clusters that fills whole rounds."""
+        """Returns ``trials`` rounded up to a multiple of the number of clusters in a round."""
         return math.ceil(trials / self.clusters) * self.clusters
 
     def draw_rounds(self, *, labels: Array) -> Rounds:
-        """Observes one new cluster for each row of ``labels``, shape (rows, s); rows fill whole rounds.
+        """Runs one new cluster for each row of ``labels``, shape (rows, cluster size), and returns the observations.
+        The number of rows must be a multiple of the number of clusters in a round.
 
         Lost reports, which can occur on a busy computer, count as not observed.
 
         Raises:
-            ConfigurationError: Another shape.
+            ConfigurationError: ``labels`` has another shape.
             TransportError: Processes that could not be started.
         """
         if labels.ndim != 2 or labels.shape[1] != self.cluster_size or len(labels) % self.clusters:
             raise ConfigurationError(
-                f"shape {labels.shape} given; ({self.clusters} x rounds, {self.cluster_size}) is needed", field="labels"
+                f"shape {labels.shape} given; {self.cluster_size} columns and a multiple of {self.clusters} rows"
+                " are needed",
+                field="labels",
             )
         batches = labels.reshape(-1, self.clusters * self.cluster_size)
         runs = []
         for number, batch in enumerate(batches):
             self.playing(number + 1, len(batches))
-            runs.append(self._facts(batch, number))
+            runs.append(self._events(batch, number))
         clusters: dict[Name, int] = dict(enumerate(np.repeat(np.arange(self.clusters), self.cluster_size).tolist()))
         (rounds,) = rounds_of_facts(
             *runs, labels=[dict(enumerate(batch.tolist())) for batch in batches], clusters=clusters
         )
         return rounds
 
-    def _facts(self, labels: Array, number: int) -> list[Event]:
-        study = self._study(labels, self._seed(number))
-        played = import_module(f"p2p_labeldp.engines.{_MODULES[self.engine]}").play(study)  # HTTP takes half a second
-        facts: list[Event] = played.facts
-        return facts
+    def _events(self, labels: Array, number: int) -> list[Event]:
+        study = self._local_round(labels, self._seed(number))
+        result = import_module(f"p2p_labeldp.engines.{_MODULES[self.engine]}").play(study)  # HTTP takes half a second
+        events: list[Event] = result.facts
+        return events
 
-    def _study(self, labels: Array, seed: int) -> LocalRound:
+    def _local_round(self, labels: Array, seed: int) -> LocalRound:
         centres = np.arange(self.clusters, dtype=np.float64)[:, None]
         clustering = Clustering(
             mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(self.clusters)
         )
-        chosen = pace.phases(peers=len(labels), engine=self.engine)
+        chosen = phase_lengths.phases(peers=len(labels), engine=self.engine)
         return LocalRound(
             terms=RoundParameters(
                 classes=("0", "1"),

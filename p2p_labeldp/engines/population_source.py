@@ -1,7 +1,4 @@
-"""Runs rounds of the population engine for an audit.
-
-``auditing`` and ``population`` do not import each other. This module joins them.
-"""
+"""Runs rounds of the population engine for an audit."""
 
 from __future__ import annotations
 
@@ -17,7 +14,7 @@ from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_ROUNDS = 10**8
-"""Limit of one draw: its counts, 8 bytes each, stay below a gigabyte."""
+"""Maximum number of rounds in one draw, so that their counts of 8 bytes each stay below a gigabyte."""
 
 Array = npt.NDArray[np.integer[Any]]
 
@@ -30,15 +27,15 @@ def unwatched(rounds: int) -> None:
 class PopulationSource:
     """Runs one cluster as often as an audit needs. Each call has its own round number, and so its own random choices.
 
-    Within a call, repetition c has the peers c s to c s + s - 1, so that the repetitions are independent.
+    Within a call, repetition c has the s peers from number c * s on, so that the repetitions are independent.
 
     Args:
-        cluster_size: s.
-        flip_probability: f.
+        cluster_size: Number of members, s.
+        flip_probability: Probability that a member flips its label.
         seed: Seed of all random choices.
         exchange: ``resample``, or ``permute``, which an audit of the resampling must catch.
         first_round: Round number of the first draw, to keep apart sources that share a seed.
-        drawn: Called with the number of further rounds as they are drawn.
+        drawn: Called after each batch of rounds with the number of rounds in it.
     """
 
     cluster_size: int
@@ -50,8 +47,8 @@ class PopulationSource:
     _draws: int = field(default=0, init=False)
 
     def draw_ones(self, *, ones: int, rounds: int) -> Array:
-        """Returns the number of reported ones in each new round, shape (rounds,). The first ``ones`` members have label
-        1.
+        """Runs new rounds in which the first ``ones`` members have label 1. Returns the number of reports of label 1 in
+        each round, shape (rounds,).
 
         Raises:
             ConfigurationError: ``ones`` or ``rounds`` out of range.
@@ -83,7 +80,7 @@ class PopulationSource:
                 f"shape {labels.shape} given; (rows, {self.cluster_size}) is needed", field="labels"
             )
         rows, size = labels.shape
-        played = population.play(
+        result = population.play(
             labels.ravel(),
             np.repeat(np.arange(rows), size),
             [self.flip_probability] * rows,
@@ -93,9 +90,9 @@ class PopulationSource:
         )
         return Rounds(
             labels=labels,
-            flipped=played.flipped.reshape(rows, size),
-            mates=played.mates.reshape(rows, size) - np.arange(rows)[:, None] * size,
-            reports=played.reports.reshape(rows, size),
+            flipped=result.flipped.reshape(rows, size),
+            mates=result.mates.reshape(rows, size) - np.arange(rows)[:, None] * size,
+            reports=result.reports.reshape(rows, size),
         )
 
     def _next_round(self) -> int:
