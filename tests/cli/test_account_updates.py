@@ -182,7 +182,10 @@ def test_attack_table_says_what_is_measured_and_what_is_unknown(capsys):
         ),
         ([*SPHERE[1:], "--attack", "privunit2", "--seed", "-1"], "--seed: -1 given"),
         ([*SPHERE[1:], "--attack", "privunit2", "--participations", "0"], "--participations: 0 given"),
-        ([*SPHERE[1:], "--attack", "privunit2", "--participations", "999999999"], "--trials: 10000 given; fewer"),
+        (
+            [*SPHERE[1:], "--attack", "privunit2", "--participations", "999999999"],
+            "--trials: 10000 given; even 1 trial is too much work",
+        ),
         (
             ["reconstruction", "--log-prior", "-5", "--epsilon", "1", "--attack", "privunit2"],
             "--attack: privunit2 given",

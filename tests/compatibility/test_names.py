@@ -25,7 +25,7 @@ GONE: dict[str, str] = {
         for method in ("answer", "charge", "gone", "hold", "length_of", "refusal", "release", "welcome", "whole")
     },
 }
-"""Beginnings of lines in ``released-0.1.0.txt`` that hold no longer, each with its reason."""
+"""Beginnings of lines in ``released-0.1.0.txt`` that no longer hold, each with its reason."""
 
 
 def kept(lines):
@@ -47,7 +47,7 @@ def split(called):
 
 
 def misfit(old, new):
-    """Returns why a call that fits the arguments ``old`` may not fit ``new``; None if every such call does."""
+    """Returns why a call that fits the arguments ``old`` can fail with ``new``, or None if all such calls work."""
     (old_order, old_known), (new_order, new_known) = split(old), split(new)
     takes_any = any(name.startswith("**") for name in new_known)
     for name, optional in old_known.items():
@@ -105,9 +105,20 @@ def test_every_setting_has_its_default_and_no_hash_changes():
     assert set(released) <= set(names.settings())
 
 
+IMPORT_EACH_FIRST = """
+import importlib, os, sys
+import msgspec, numpy.random  # once for all forks
+
+for module in sys.argv[1:]:
+    if os.fork() == 0:
+        importlib.import_module(module)
+        os._exit(0)
+    assert os.wait()[1] == 0, module
+"""
+
+
 @pytest.mark.parametrize("package", ["protocol.peer", "protocol.gossip"])
 def test_every_module_of_a_package_that_replaced_a_module_can_be_imported_first(package):
     found = importlib.import_module(f"p2p_labeldp.{package}")
-    for one in pkgutil.iter_modules(found.__path__):
-        command = [sys.executable, "-c", f"import {found.__name__}.{one.name}"]
-        assert subprocess.run(command, check=False).returncode == 0, one.name
+    modules = [f"{found.__name__}.{one.name}" for one in pkgutil.iter_modules(found.__path__)]
+    subprocess.run([sys.executable, "-c", IMPORT_EACH_FIRST, *modules], check=True)

@@ -1,4 +1,4 @@
-"""Every place that turns untrusted bytes into values, with valid bytes for each and the refusal it has for others."""
+"""All decoders of untrusted bytes, each with valid input and with the error that it raises for invalid input."""
 
 import typing
 from dataclasses import dataclass, replace
@@ -77,7 +77,7 @@ MESSAGES = [
 
 @dataclass(frozen=True)
 class Case:
-    """One decoder: what it takes, what it refuses with, and the types it reads."""
+    """One decoder with its valid input, its errors and the types that it reads."""
 
     decode: typing.Callable[[bytes], object]
     valid: bytes
@@ -187,7 +187,7 @@ def payload_of(kind):
 
 
 def signed_by_somebody(kind):
-    """The signer may be anybody, so what is inside a good signature is as untrusted as the rest."""
+    """Decodes a payload with a valid signature. An adversary can sign too, so the payload is untrusted."""
     opener, _, covers = ENVELOPES[kind]
     return Case(lambda payload: opener(ME.sign(kind, payload)), payload_of(kind), covers=covers)
 
@@ -241,7 +241,7 @@ def read_response(data):
 
 
 def read_config(data):
-    """From a file, in the directory that a test has set as this function's."""
+    """Decodes from a file. A test sets the file's directory as an attribute of this function."""
     path = Path(read_config.directory) / "configuration.toml"
     path.write_bytes(data)
     return config.load(str(path))
@@ -333,9 +333,14 @@ DECODERS = {
     "line of measure.jsonl": Case(row.from_line, row.to_line(ROW).encode(), ConfigurationError, form="json"),
     "guarantee.json": Case(content.from_file, SIGNED.encode(), ConfigurationError, form="json"),
     "unsigned guarantee.json": Case(content.from_file, UNSIGNED.encode(), ConfigurationError, form="json"),
-    "evidence.json": Case(signed.from_file, signed.to_file(EVIDENCE).encode(), ConfigurationError, form="json"),
+    "evidence.json": Case(
+        signed.from_file, signed.to_file(EVIDENCE).encode(), ConfigurationError, covers=(study.Evidence,), form="json"
+    ),
     "what a learner process hands over": Case(
-        partial(conducting.handed_over, kind=study.Collected), msgspec.msgpack.encode(COLLECTED), TransportError
+        partial(conducting.handed_over, kind=study.Collected),
+        msgspec.msgpack.encode(COLLECTED),
+        TransportError,
+        covers=(study.Collected, study.CollectedRoster),
     ),
     "what a learner of updates hands over": Case(
         partial(conducting.handed_over, kind=TrainedModel), msgspec.msgpack.encode(TRAINED), TransportError

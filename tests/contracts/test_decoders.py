@@ -1,6 +1,6 @@
-"""Whatever bytes come in, a decoder gives a value or its one kind of refusal, in memory that the input bounds.
+"""For any bytes, a decoder returns a value or raises its own error. The size of the input limits its memory.
 
-Every place that turns untrusted bytes into values stands in ``DECODERS``, and a test below finds those that don't.
+``DECODERS`` lists all decoders of untrusted bytes. Tests check that the list is complete.
 """
 
 import importlib
@@ -14,7 +14,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from altering import damaged
+from altering import choose, damage
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -28,7 +28,6 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol import effects, wire
 from p2p_labeldp.protocol import messages as m
 from p2p_labeldp.protocol import stored_events as kept
-from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 
@@ -41,7 +40,7 @@ PARTS = (m.Place, m.Contact)  # inside Digest and Offer
 NOT_READ = (m.Message,)  # a base
 KEPT = {one for one in vars(kept).values() if isinstance(one, type) and one.__module__ == kept.__name__}  # on disk
 EFFECTS = {effects.Address, *typing.get_args(effects.Effect)}  # from a machine to its host, in memory
-PIPED = {RoundParameters, Collected, CollectedRoster, Evidence}  # between a launcher and its learner process
+PIPED = {RoundParameters}  # from a launcher to its own learner process
 
 READ_ELSEWHERE = {
     "sites/invitation.py": "an invitation in a file of the user's; tests/sites/test_commands.py",
@@ -91,7 +90,7 @@ READS = re.compile(
 )
 
 
-# -- nothing is forgotten -------------------------------------------------------------------------------------------
+# -- the list is complete ---------------------------------------------------------------------------------------------
 
 
 def struct_types():
@@ -104,7 +103,7 @@ def struct_types():
     return {one for one in found if one.__module__.startswith(ours)} - KEPT - EFFECTS - PIPED
 
 
-def test_every_type_that_travels_has_a_decoder_tested_here():
+def test_every_type_that_is_sent_has_a_decoder_tested_here():
     covered = {kind for case in DECODERS.values() for kind in case.covers} | set(PARTS) | set(NOT_READ)
     assert struct_types() == covered
     assert set(typing.get_args(m.AnyMessage)) <= covered
@@ -116,7 +115,7 @@ def test_every_module_that_decodes_is_known_here():
     assert found == TESTED_HERE | set(READ_ELSEWHERE)
 
 
-# -- what comes in --------------------------------------------------------------------------------------------------
+# -- inputs -----------------------------------------------------------------------------------------------------------
 
 ODD = [
     None,
@@ -155,7 +154,7 @@ def with_other(value, path, other):
 
 
 def swapped(data, form, draw):
-    """One value inside becomes another type, or goes, or comes twice."""
+    """Changes the type of one nested value, removes it or repeats it."""
     if form == "bytes":
         return data
     loads, dumps = (
@@ -167,7 +166,7 @@ def swapped(data, form, draw):
         )
     )
     tree = loads(data)
-    path = draw(st.sampled_from(sorted(leaves(tree), key=repr)))
+    path = choose(draw, sorted(leaves(tree), key=repr))
     if path and draw(st.booleans()):
         parent = tree
         for key in path[:-1]:
@@ -178,13 +177,13 @@ def swapped(data, form, draw):
             else parent[: path[-1]] + parent[path[-1] :] * 2
         )
         return dumps(with_other(tree, path[:-1], rest))
-    return dumps(with_other(tree, path, draw(st.sampled_from(ODD))))
+    return dumps(with_other(tree, path, choose(draw, ODD)))
 
 
 @st.composite
 def wrong(draw, case):
-    """The valid bytes, or those of another value, with something wrong; now and then unhurt."""
-    return draw(damaged(swapped(case.valid, case.form, draw) if draw(st.booleans()) else case.valid))
+    """Returns the valid bytes or those of another value, usually with a fault."""
+    return damage(draw, swapped(case.valid, case.form, draw) if draw(st.booleans()) else case.valid)
 
 
 HEADS = [b"\xdd", b"\xdf", b"\xc6", b"\xdb", b"\xc9"]  # array, map, bytes, text, extension of four bytes' length
@@ -194,7 +193,7 @@ BOMBS += [b"\x91" * 200_000, b"\x81\xa1a" * 100_000, b"[" * 200_000, b'{"a":' * 
 
 
 def comes_to(case, data):
-    """A value, or the decoder's refusal; any other exception fails the test."""
+    """Decodes the bytes. Any exception except the decoder's own error fails the test."""
     try:
         return case.decode(data)
     except case.refusal as exc:
@@ -219,15 +218,17 @@ def test_any_bytes_are_a_value_or_a_refusal(name, data):
 
 
 @pytest.mark.parametrize("name", DECODERS)
-@settings(max_examples=120)
-@given(data=st.data())
-def test_damaged_bytes_are_a_value_or_a_refusal(name, data):
-    case = DECODERS[name]
-    comes_to(case, data.draw(wrong(case)))
+def test_damaged_bytes_are_a_value_or_a_refusal(name):
+    @settings(max_examples=120)
+    @given(data=wrong(DECODERS[name]))
+    def decode(data):
+        comes_to(DECODERS[name], data)
+
+    decode()
 
 
 @pytest.mark.parametrize("name", DECODERS)
-def test_lengths_that_lie_and_endless_nesting_are_refused_in_bounded_memory(name):
+def test_false_lengths_and_endless_nesting_are_refused_in_bounded_memory(name):
     case = DECODERS[name]
     comes_to(case, case.valid)  # what is imported or cached at the first call does not count
     for bomb in BOMBS:
@@ -240,8 +241,8 @@ def test_lengths_that_lie_and_endless_nesting_are_refused_in_bounded_memory(name
         assert peak < 4 << 20, (len(bomb), bomb[:8], peak)
 
 
-def test_a_decoder_that_lets_another_exception_out_is_found():
-    """The control: the same inputs against decoders without their boundary."""
+def test_a_decoder_that_raises_another_exception_is_detected():
+    """Control: the same inputs for decoders that do not convert exceptions."""
     bare = {
         "message": Case(msgspec.msgpack.Decoder(m.AnyMessage).decode, wire.encode(MESSAGES[0])),
         "fact": Case(msgspec.json.Decoder(facts.AnyFact).decode, facts.encode(FACT), ConfigurationError, form="json"),

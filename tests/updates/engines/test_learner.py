@@ -6,7 +6,6 @@ import msgspec
 import numpy as np
 import pytest
 from altering import altered
-from updates.engines.little_study import TERMS
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
@@ -14,6 +13,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
 from p2p_labeldp.updates.engines.learner import _aggregator
+from updates.engines.little_study import TERMS
 
 KEYS = Keys(b"\x22" * 32)
 
@@ -68,7 +68,10 @@ def test_a_saved_run_with_other_parameters_is_refused(store):
         (Checkpoint, lambda fact: {"opening": altered(fact.opening, -100)}),
         (Checkpoint, lambda fact: {"cohorts": (3,)}),
         (RunOpened, lambda fact: {"manifest": b""}),
-        (RunOpened, lambda fact: {"run_secret": bytes(32)}),  # no box would open, and all cohorts would be empty
+        (
+            RunOpened,
+            lambda fact: {"run_secret": bytes(32)},
+        ),  # no contribution would open, and all cohorts would be empty
     ],
 )
 def test_a_damaged_state_is_refused_and_nothing_is_opened(store, fact, damaged):

@@ -9,7 +9,6 @@ import sys
 import msgspec
 import pytest
 from free_ports import free_ports
-from updates.engines.little_study import LABELS, TERMS, study
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.crypto.keys import Keys
@@ -19,6 +18,7 @@ from p2p_labeldp.updates.engines import launcher, virtual
 from p2p_labeldp.updates.engines.interface import TrainedModel, specs_of
 from p2p_labeldp.updates.engines.learner import Order
 from p2p_labeldp.updates.engines.peers import run_contributors
+from updates.engines.little_study import LABELS, TERMS, study
 
 pytestmark = pytest.mark.processes
 
@@ -32,7 +32,7 @@ def test_processes_train_the_model_of_the_other_engines():
     assert [fact.outcome for fact in played.facts if isinstance(fact, Ended)] == [Outcome.REPORTED] * len(LABELS)
     assert sum(isinstance(fact, Contributed) for fact in heard) == len(LABELS) * TERMS.rounds
     assert [fact.answers for fact in heard if isinstance(fact, Averaged)] == [len(LABELS)] * TERMS.rounds
-    assert played.messages > 4 * len(LABELS) * TERMS.rounds  # a question and a box each, and their replies
+    assert played.messages > 4 * len(LABELS) * TERMS.rounds  # two requests each, and their replies
     assert played.bytes > 0
 
 

@@ -8,7 +8,6 @@ import msgspec
 import numpy as np
 import pytest
 from protocol.little_run import facts_of
-from updates.engines.little_study import FEATURES, LABELS, TERMS, study
 
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
@@ -18,6 +17,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.updates.engines import population, virtual
 from p2p_labeldp.updates.engines.interface import compute_of, model_of, specs_of, standardised, trained
+from updates.engines.little_study import FEATURES, LABELS, TERMS, study
 
 
 def test_the_seed_determines_the_model():
@@ -85,7 +85,7 @@ def test_a_peer_with_its_ledger_on_disk_is_killed_and_restarted_and_changes_noth
 
             def keep(fact):
                 store(fact)
-                if next(left, None) == 0:  # on disk, and nothing behind it has left
+                if next(left, None) == 0:  # the event is stored, but nothing after it was sent
                     store.close()
                     network.at(network.now + 5.0, start)
                     raise Killed

@@ -107,8 +107,9 @@ def test_a_zero_update_is_released_like_any_other():
         return box_in(first_box(contributor(of=EVERYBODY, compute=compute)), of=EVERYBODY)[1]
 
     assert np.isfinite(box(np.zeros_like)).all()
+    mechanism = EVERYBODY.mechanism
     draws = [
-        EVERYBODY.mechanism.privatise(np.zeros(3), randomness.replay(i, 0).update_generator(round_id=b"", number=0))
+        mechanism.privatise(np.zeros(3), randomness.replay(i, 0).update_generator(round_id=b"", number=0))
         for i in range(4000)
     ]
     deviation = np.std(draws, axis=0) / 4000**0.5
@@ -126,7 +127,7 @@ def test_a_peer_with_a_nan_update_privatises_zeros_instead():
     assert broken.ledger.spent("data") == 6.0
     zero = box_in(first_box(contributor(of=EVERYBODY, compute=np.zeros_like)), of=EVERYBODY)[1]
     assert (update == zero).all()
-    usual = polled(contributor(of=EVERYBODY), opening_of(of=EVERYBODY))  # a finite one is neither refused nor zero
+    usual = polled(contributor(of=EVERYBODY), opening_of(of=EVERYBODY))  # control: a finite update is used
     assert not facts_of(usual, Rejected)
     assert (box_in(sent(usual).message, of=EVERYBODY)[1] != zero).any()
 
