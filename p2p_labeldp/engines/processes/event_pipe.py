@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import os
 import select
+import sys
 from collections.abc import Iterable, Iterator
 
 from p2p_labeldp import events
@@ -86,3 +87,14 @@ def told(lines: Iterable[bytes]) -> Iterator[Event]:
         begun[writer] = piece if kind == FIRST else begun[writer] + piece
         if kind == LAST:
             yield events.decode(begun.pop(writer))
+
+
+def write_output(data: bytes) -> None:
+    """Writes all of ``data`` to standard output, for the program that started this process.
+
+    With ``PYTHONUNBUFFERED``, one write can end after 64 KiB: the kernel interrupts it just after uvloop has closed.
+    """
+    left = memoryview(data)
+    while left:
+        left = left[sys.stdout.buffer.write(left) :]
+    sys.stdout.buffer.flush()

@@ -19,7 +19,7 @@ import msgspec
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.processes import parent_death
-from p2p_labeldp.engines.processes.event_pipe import EventPipe
+from p2p_labeldp.engines.processes.event_pipe import EventPipe, write_output
 from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.learner import LearnerSetup, run_learner
@@ -47,8 +47,7 @@ def main() -> int:
 
     outcome = event_loop.run(run())
     pipe.flush()
-    sys.stdout.buffer.write(msgspec.msgpack.encode(outcome))
-    sys.stdout.buffer.flush()
+    write_output(msgspec.msgpack.encode(outcome))
     return 0
 
 
@@ -62,8 +61,7 @@ async def _read_terms() -> RoundParameters:
 
 def print_address(address: Address) -> None:
     """Writes the learner's address to standard output, for the program that started it."""
-    sys.stdout.buffer.write(str(address).encode() + b"\n")
-    sys.stdout.buffer.flush()
+    write_output(str(address).encode() + b"\n")
 
 
 if __name__ == "__main__":

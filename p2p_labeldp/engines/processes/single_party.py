@@ -21,6 +21,7 @@ import msgspec
 from p2p_labeldp import events, randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.interface import PeerSpec, of_study
+from p2p_labeldp.engines.processes.event_pipe import write_output
 from p2p_labeldp.engines.processes.learner import print_address
 from p2p_labeldp.events import Event
 from p2p_labeldp.network.learner import LearnerSetup, run_learner
@@ -68,8 +69,7 @@ async def _peer(spec: PeerSpec) -> None:
 
 
 def _say(event: Event) -> None:
-    sys.stdout.buffer.write(events.encode(event) + b"\n")
-    sys.stdout.buffer.flush()
+    write_output(events.encode(event) + b"\n")
 
 
 if __name__ == "__main__":

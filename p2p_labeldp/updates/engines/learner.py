@@ -26,7 +26,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.processes import parent_death
-from p2p_labeldp.engines.processes.event_pipe import EventPipe
+from p2p_labeldp.engines.processes.event_pipe import EventPipe, write_output
 from p2p_labeldp.engines.processes.learner import MANY
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError
 from p2p_labeldp.events import Event, Exchanged, Traffic
@@ -211,8 +211,7 @@ def main() -> int:
             pipe(event)
 
     async def ordered(address: Address) -> Order:
-        sys.stdout.buffer.write(str(address).encode() + b"\n")
-        sys.stdout.buffer.flush()
+        write_output(str(address).encode() + b"\n")
         data = await asyncio.get_running_loop().run_in_executor(None, sys.stdin.buffer.read)
         return msgspec.msgpack.decode(data, type=Order)
 
@@ -221,8 +220,7 @@ def main() -> int:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
         return await run(ordered, keys=Keys(secret), place=(host, port), sink=sink, stopped=stopped)
 
-    sys.stdout.buffer.write(msgspec.msgpack.encode(event_loop.run(play(), parties=MANY)))
-    sys.stdout.buffer.flush()
+    write_output(msgspec.msgpack.encode(event_loop.run(play(), parties=MANY)))
     return 0
 
 

@@ -2,12 +2,13 @@
 
 import os
 import select
+from types import SimpleNamespace
 
 import pytest
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.engines.processes import event_pipe as fact_pipe
-from p2p_labeldp.engines.processes.event_pipe import EventPipe, told
+from p2p_labeldp.engines.processes.event_pipe import EventPipe, told, write_output
 from p2p_labeldp.events import Answered, Exchanged, Rejected, Tallied
 
 
@@ -116,3 +117,16 @@ async def test_pieces_of_a_killed_writer_do_not_mix_with_those_of_a_later_proces
     assert len(pieces) == 3
     assert list(told([*pieces[:2], *pieces])) == [tallied(30_000)]
     assert list(told(pieces[:2])) == []
+
+
+def test_output_is_whole_if_each_write_takes_only_a_part(monkeypatch):
+    written = bytearray()
+
+    def write(data):
+        written.extend(data[:7])
+        return len(data[:7])
+
+    with monkeypatch.context() as patch:
+        patch.setattr("sys.stdout", SimpleNamespace(buffer=SimpleNamespace(write=write, flush=lambda: None)))
+        write_output(bytes(range(100)))
+    assert written == bytes(range(100))
