@@ -30,11 +30,11 @@ def least_flips(size: Ints, holding: Ints, *, delta: Floats, epsilon: float, mos
     """Returns the smallest flip probability of each roster.
 
     Args:
-        size: s of each roster, ascending.
-        holding: h of each.
+        size: Number of members of each roster, ascending.
+        holding: Minimum number of answers in each roster.
         delta: Largest delta allowed at ``epsilon``.
         epsilon: Target against the learner alone.
-        most: Flip probabilities that are known to hold.
+        most: Upper limits of the search: flip probabilities that are known to meet the target.
     """
     search = _Search(size, holding, delta, epsilon, most)
     indices = np.arange(len(size))

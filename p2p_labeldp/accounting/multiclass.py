@@ -207,8 +207,8 @@ def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]
 
     T_a counts the ones in N draws from n fair bits and the victim's bit.
 
-    From N to N + 1: P(t) = (1-q) P'(t) + q P'(t-1) for each share q of ones, an order of magnitude cheaper than
-    recomputing.
+    If a share x of the bits is 1, then P_{N+1}(t) = (1-x) P_N(t) + x P_N(t-1). This update is an order of magnitude
+    cheaper than recomputing.
     """
     first, last = window(n, n / 2, n / 2, n / 4, TAIL)
     bits = pmf(n, 0.5, first, last)

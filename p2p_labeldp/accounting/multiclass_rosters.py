@@ -1,14 +1,15 @@
 """Guarantee of a roster with K classes, whichever members fail to answer: ``multiclass`` applied to every pool.
 
 A roster names s peers, and any p of them answer (``planning``). Then r ~ Bin(s, p/s) of the s requests get an answer.
-Peers report only if r >= h. Given r, they are r draws from a pool of p, for which ``multiclass`` proves, with q =
-f/(K-1),
+Peers report only if r is at least h, the roster's minimum number of answers. Given r, they are r draws from a pool of
+p, for which ``multiclass`` proves, with q = f/(K-1),
 
     delta_{r,p}(eps) <= (1-f+q) E_n E_N [ D(n, N) ],   n ~ Bin(p-1, 2q),   N ~ Bin(r, (n+1)/p),
 
 D(n, N) being the divergence of T ~ Bin(N, M/(n+1)), M = Bin(n, 1/2) + the victim's bit, wrong with probability
 q/(1-f+q). The guarantee is the largest over p of sum_{r>=h} P(r) delta_{r,p}(eps). A maximum of certified bounds is
-certified. The exact three-category distribution, which only K = 3 has and only as far as enumeration goes, is not used.
+certified. The three-category distribution of ``multiclass`` is not used: only enumeration for K = 3 shows that it is
+the worst case.
 
 With t colluders, as in ``planning``: one of them asked the victim, which costs the local delta, or at most 2t members
 are known, and n ~ Bin(p-2t-1, 2q) of the others.
@@ -22,7 +23,8 @@ D depends on s, f and K only through the wrong bit, so its distributions are cac
 - D(n, N) <= D(n, inf), the divergence of M itself, as in a shuffle. This bound is used for an N far above n + 1, and
   for all N where n is in the thousands.
 - Over pools p0 .. p1 together: r grows with p (take p1), the share (n+1)/p falls (take p0), and n grows with p, which
-  is harmless once D's mean at n is replaced by the largest at n or above (take p0). Pools are halved until they fit.
+  is harmless once D's mean at n is replaced by the largest at n or above (take p0). The range of pool sizes with the
+  largest bound is split in half, until that bound meets the target or the range has one size.
 
 Added to delta: ``TAIL`` for each side of each window, and ``SUMS`` for rounding in differences of cumulative
 probabilities.

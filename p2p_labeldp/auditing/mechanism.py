@@ -81,7 +81,8 @@ class Source:
     rng: np.random.Generator
 
     def ones(self, *, ones: int, rounds: int) -> Array:
-        """Runs new rounds in which the first ``ones`` members have label 1; counts the outputs 1, shape (rounds,)."""
+        """Runs new rounds in which the first ``ones`` members have label 1; counts the outputs that equal 1, shape
+        (rounds,)."""
         row = np.zeros(self.cluster_size, dtype=np.int64)
         row[:ones] = 1
         return np.concatenate(

@@ -332,7 +332,7 @@ def _common(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[
     """Returns the values of the fields that requests and responses share, after checking digest and recipient."""
     to, digest = headers.get("p2p-recipient", ""), headers.get("content-digest", "")
     if to != recipient.hex():
-        raise AuthenticationFailed(f"message for {to[:64]!r}, but this is {recipient.hex()}")
+        raise AuthenticationFailed(f"message for {to[:64]!r}, but the receiver's id is {recipient.hex()}")
     if digest != content_digest(body):
         raise AuthenticationFailed(f"content-digest {digest[:80]!r} is not the body's")
     if "content-type" not in headers:

@@ -137,7 +137,7 @@ def minimise(loss: SoftLoss, *, tolerance: float = TOLERANCE, max_iterations: in
 
     Args:
         loss: Loss to minimise.
-        tolerance: For the largest entry of the gradient.
+        tolerance: The solver stops when no entry of the gradient exceeds this in absolute value.
         max_iterations: Largest number of iterations.
     """
     from scipy import optimize

@@ -45,7 +45,8 @@ def redraw_epsilon(redraw_probability: float, least: float) -> float:
 
 
 def redraw_for(epsilon: float, least: float) -> float:
-    """Returns lambda = 1/(1 + (e^eps - 1) q), the inverse of ``redraw_epsilon``. eps is at most 700, so that e^eps is
+    """Returns the redraw probability for ``epsilon``, if a redraw gives the rarest class with probability ``least``:
+    1/(1 + (e^epsilon - 1) least). This is the inverse of ``redraw_epsilon``. eps is at most 700, so that e^eps is
     finite.
 
     The result is rounded up until it satisfies eps, because 1 - lambda has few digits if lambda is almost 1.

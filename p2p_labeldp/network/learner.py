@@ -146,7 +146,7 @@ async def run_learner(
 
 
 async def run_until_signal(terms: RoundParameters, setup: LearnerSetup, stopping: Stopping) -> Collected:
-    """Runs the round of a command. After SIGTERM or SIGINT it returns the reports so far."""
+    """Runs one round as a deployed learner. After SIGTERM or SIGINT it returns the reports so far."""
 
     async def at_once() -> RoundParameters:
         return terms

@@ -1,4 +1,4 @@
-"""The roll call: before there is a roster, every site calls all others and signs whom it reached.
+"""The roll call: before there is a roster, every site calls all others and signs a list of those that it reached.
 
 The members of a round follow from these answers, and the learner and every site compute them:
 
@@ -6,8 +6,8 @@ The members of a round follow from these answers, and the learner and every site
 2. While pairs fail, the sites with the most failed pairs are left out.
 3. A cluster has a roster if the remaining sites have enough rows in it, and these rows come from enough sites.
 
-So all members of a roster reach each other. If one of them reached a waiting site whose answer is not shown, the roll
-call is incomplete: the learner cannot leave a site out by dropping its answer.
+So all members of a roster reach each other. If a member reached a site in the lobby, but that site's answer is missing,
+the roll call is incomplete: the learner cannot leave a site out by dropping its answer.
 """
 
 from __future__ import annotations

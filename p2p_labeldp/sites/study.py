@@ -140,7 +140,7 @@ class Study(Part, frozen=True, kw_only=True):
             low, high = feature.range
             if not 0 < high - low < math.inf or not (feature.missing is None or low <= feature.missing <= high):
                 raise ConfigurationError(
-                    f"{list(feature.range)} given; two increasing numbers are needed, with `missing` between them",
+                    f"{list(feature.range)} given; [low, high] must be increasing, and include the value of `missing`",
                     field=f"features.{name}.range",
                 )
         for network in self.networks:

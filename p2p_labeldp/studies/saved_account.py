@@ -28,12 +28,13 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
 
     @classmethod
     def from_json(cls, text: str | bytes) -> SavedAccount:
-        """Parses a saved account. Raises ``ConfigurationError`` if it is invalid or a release is missing."""
+        """Parses a saved account. Raises ``ConfigurationError`` if it is invalid or its list of releases does not match
+        'together'."""
         try:
             saved = msgspec.json.decode(text, type=cls)
         except (msgspec.MsgspecError, LabelDPError) as exc:
             raise ConfigurationError(f"not an account: {exc}", field="text") from exc
         counted = {index for subset in saved.together for index in subset}
         if not saved.together or counted != set(range(len(saved.releases))):
-            raise ConfigurationError("not an account: a release is missing", field="text")
+            raise ConfigurationError("not an account: its list of releases does not match 'together'", field="text")
         return saved

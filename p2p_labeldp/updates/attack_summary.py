@@ -40,11 +40,11 @@ def simulate_attack(
     most = MAX_WORK // (max(words, sets) * max(1, bound.participations))
     if trials > most:
         possible = (
-            f"1 to {most} are possible"
+            f"1 to {most} are possible here"
             if most
             else "even 1 trial is too much work; use fewer dimensions or participations"
         )
-        raise ConfigurationError(f"{trials} given; {possible} here", field="trials")
+        raise ConfigurationError(f"{trials} given; {possible}", field="trials")
     mechanism = kinds[name].calibrated(dimension=words, epsilon=bound.epsilon)
     settings: dict[str, Any] = {
         "trials": trials,

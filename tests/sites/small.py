@@ -2,6 +2,7 @@
 
 import asyncio
 import functools
+import gc
 import json
 import selectors
 import time
@@ -130,6 +131,8 @@ class Small:
     async def crash(self, party):
         self.tasks[party].cancel()
         await asyncio.wait([self.tasks[party]])
+        # A real crash closes all sockets. asyncio leaves those that it was just accepting to the garbage collector.
+        asyncio.get_running_loop().call_later(0.1, gc.collect)
 
     async def _serve(self, server, service, work):
         await server.start(*service.place())

@@ -206,7 +206,7 @@ def test_ids_that_would_make_epsilon_too_small_are_refused(peers):
 def test_a_saved_account_must_count_each_release(together):
     spent = Accountant()
     spent.labels(cluster_size=10, flip_probability=0.1)
-    with pytest.raises(ConfigurationError, match="a release is missing"):
+    with pytest.raises(ConfigurationError, match="list of releases does not match"):
         Accountant.from_json(json.dumps({**json.loads(spent.to_json()), "together": together}))
 
 

@@ -52,12 +52,12 @@ def laws_within(others: int, flip_probability: float) -> Floats:
 
 
 class Pool:
-    """Distributions of the number M of flipped ones among all members except the victim, for every label count.
+    """For each number of true ones, the distribution of M: how many labels but the victim's are 1 after flipping.
 
     Args:
         size: p, the members able to answer, at least 1.
         flip_probability: Probability f that a label is flipped.
-        tail: Mass that may be cut from one side of one window; 0 cuts nothing.
+        tail: Probability that may be dropped from each tail of each binomial; 0 cuts nothing.
         log_scale: Distributions are returned times e^log_scale.
     """
 

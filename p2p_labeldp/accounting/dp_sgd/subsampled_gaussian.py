@@ -92,7 +92,8 @@ class SubsampledGaussian:
         return float(step.self_compose(self.steps).get_epsilon_for_delta(left))
 
     def rdp_epsilon(self, delta: float) -> float:
-        """Returns an upper bound on epsilon at ``delta`` for add or remove, from Renyi orders up to 10^6."""
+        """Returns an upper bound on epsilon at ``delta`` if one example is added or removed. Uses Renyi orders up to
+        10^6."""
         return renyi.epsilon(
             noise_multiplier=self.noise_multiplier,
             sampling_probability=self.sampling_probability,

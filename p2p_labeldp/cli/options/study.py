@@ -47,8 +47,10 @@ def listener(
         return host, port, tls.load(certificate=certificate, key=key, authority=certificate).server
     if certificate is None and key is None and (listen is not None or not service.secure):
         return host, port, None
-    needed = "give it with --tls-key, or --listen behind a proxy with TLS" if service.secure else "leave it out"
-    raise ConfigurationError(f"the invitation has {service.address}; {needed}", field="--tls-certificate")
+    needed = "which uses no TLS; leave out --tls-certificate and --tls-key"
+    if service.secure:
+        needed = "which uses TLS; give --tls-certificate and --tls-key, or only --listen behind a proxy with TLS"
+    raise ConfigurationError(f"the invitation has {service.address}, {needed}", field="--tls-certificate")
 
 
 class Lines:

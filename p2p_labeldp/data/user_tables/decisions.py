@@ -62,7 +62,7 @@ class Column:
         return self.rows.place(int(np.argmax(self.cells.codes == code)))
 
     def how_often(self, codes: list[int]) -> str:
-        """Returns the number of rows that have one of these texts, as a phrase such as "3 rows"."""
+        """Returns a phrase such as "3 rows" for the rows whose text has an index in ``codes``."""
         number = int(self.counts[codes].sum())
         return "1 row" if number == 1 else f"{number} rows"
 

@@ -96,7 +96,7 @@ def fork_batches(warm: Callable[[], None], run_batch: RunBatch) -> int:
 def send_batch(
     batches: socket.socket, specs: Sequence[msgspec.Struct] | msgspec.Struct, *, kind: bytes = BATCH
 ) -> None:
-    """Sends the zygote a batch, or with ``PREPARATION`` the expected rosters, as an open file that has no name."""
+    """Sends ``specs`` to the zygote in a memfd: settings of peers or, for ``PREPARATION``, the expected rosters."""
     batch_fd = os.memfd_create("batch")
     try:
         with os.fdopen(os.dup(batch_fd), "wb") as file:

@@ -112,8 +112,8 @@ class HttpClient:
             key: Signs the request.
             to: Id and address of the peer. Only a response signed by this peer counts.
             body: At most ``MAX_BODY_BYTES``.
-            timeout: Seconds for the response. Before that, the request can wait as long for a free connection. This
-                time is separate, because otherwise a busy process would give up requests that it has just sent.
+            timeout: Seconds for the response. The wait for a free connection has its own timeout of the same length,
+                because otherwise a busy process would give up requests that it has just sent.
 
         Raises:
             DeadlineExceeded: No response in time.

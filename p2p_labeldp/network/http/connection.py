@@ -39,8 +39,8 @@ class Owner(Protocol):
 class Connection(web.RequestHandler):
     """Parses requests, calls the server's handler and writes the responses.
 
-    aiohttp closes a connection on which no whole header arrives in time. Here the client also has to read its response
-    in time.
+    aiohttp closes the connection if a request's header arrives too slowly. This class also closes it if the client
+    reads the response too slowly.
 
     Args:
         owner: Counts connections and answers invalid requests.

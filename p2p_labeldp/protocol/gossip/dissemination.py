@@ -197,7 +197,7 @@ class Dissemination:
             self._machine.hasten_alarm(ALARM, now + self._jitter(self._period))
 
     def _ask_for_roster(self, now: float) -> None:
-        """Requests the roster of one member that has signed a ready record for another roster."""
+        """Finds a member whose ready record names a different roster or timetable, and asks it for its roster."""
         assert self.closing is not None
         for signer in sorted(self.closing.elsewhere - self._roster_asked):
             entry = self._directory.find(signer)

@@ -278,7 +278,7 @@ class Collector(StateMachine):
             self.hasten_alarm("join", now)
 
     def _on_timetable(self, envelope: bytes, ends: Deadlines, now: float) -> None:
-        """Stores the timetable, and accepts reports from the end of its exchange phase on: no peer reports earlier.
+        """Stores the timetable. Reports are accepted once its exchange phase ends, because no peer reports earlier.
         Peers without the timetable follow the manifest's deadlines."""
         self.persist(TimedBy(peer=self.name, at=now, timetable=envelope))
         self.accepts_from = ends.exchange

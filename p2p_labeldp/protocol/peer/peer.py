@@ -69,7 +69,7 @@ class Peer(Participant):
         ordinal: Index of the peer in a local run; 0 in a deployment.
         study: True if it joins only local runs, False if it joins only real rounds.
         sequence: Sequence number of its record, larger than at any earlier start with the same key in this round.
-        policy: The peer's limits. If they name no classes or no learner, ``label_space`` or ``learner`` is required.
+        policy: The peer's limits. Their classes default to ``label_space``, and their learner to ``learner``.
         ledger: Earlier releases of its labels. Default: none.
         past: Its last round from its log, if there is one.
         enrolment: Enrolment of this peer, for rounds that need one.

@@ -108,7 +108,7 @@ def sign_list(kind: str, listed: MemberList, keys: KeyRing) -> bytes:
 
 
 def open_list(kind: str, envelope: bytes, *, part_of: bytes, keys: KeyRing, learner: bytes) -> MemberList:
-    """Verifies a list.
+    """Verifies and returns the learner's signed list of members for a masked sum.
 
     Raises:
         RemoteProtocolError: The learner did not sign it, it belongs to another sum, or it has a member twice.

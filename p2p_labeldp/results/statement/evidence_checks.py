@@ -162,11 +162,11 @@ def _check_names(found: dict[int, OpenedRoster], happened: Happened, *, named: b
     for cluster, roster in found.items():
         names = happened.listed.get(cluster, [])
         if len(names) != len(roster.members):
-            raise Refused(f"cluster {cluster}: the events list other members than were signed", "rosters")
+            raise Refused(f"cluster {cluster}: the members in the events differ from the signed roster", "rosters")
         for name, member in zip(names, roster.members, strict=True):
             known = str(name) if named else happened.ids.get(name, "")
             if not member.hex().startswith(known) or (named and known != member.hex()):
-                raise Refused(f"cluster {cluster}: the events list other members than were signed", "rosters")
+                raise Refused(f"cluster {cluster}: the members in the events differ from the signed roster", "rosters")
 
 
 def _check_receipts(
@@ -244,5 +244,5 @@ def _own_cluster(statement: Statement, own: KeptReceipt) -> StatedCluster:
     if own.flips.get(content.roster.hex()) != cluster.flip_probability:
         raise Refused("the label was flipped with another probability than stated")
     if own.sums.get(content.roster.hex()) != (statement.mechanism.target_epsilon if statement.has_groups else None):
-        raise Refused("the label was summed with another epsilon than stated")
+        raise Refused("the peer's ledger and the statement disagree on the epsilon of the sum")
     return cluster

@@ -90,10 +90,10 @@ def model_of(manifest: FederationManifest) -> Model:
 
 
 def standardised(features: npt.ArrayLike, manifest: FederationManifest | FederationTerms) -> npt.NDArray[np.float64]:
-    """Returns features as the model uses them: shifted, scaled, and clipped to rows of length sqrt(d).
+    """Returns features as the model uses them: shifted, scaled, and clipped to a norm of sqrt(d).
 
-    Without clipping, one outlier could dominate a peer's update. An overflow gives no warning, because which peers'
-    rows overflow is secret.
+    Without clipping, one outlier could dominate a peer's update. Overflow warnings are suppressed, because they would
+    reveal something about a peer's features.
     """
     with np.errstate(over="ignore", invalid="ignore"):
         rows = (np.asarray(features, dtype=np.float64) - np.array(manifest.shift)) / np.array(manifest.scale)

@@ -191,7 +191,7 @@ class EuclideanDirection(Direction):
 
         Args:
             update: Any vector of finite numbers, shape (d,). Only its direction matters.
-            rng: See ``privunit``.
+            rng: Source of the noise. For privacy it must be keyed by a secret (``keyed_stream``).
 
         Returns:
             Z, shape (d,), float64, with mean update/|update|.

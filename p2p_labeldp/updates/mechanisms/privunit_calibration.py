@@ -122,8 +122,9 @@ def theorem1(dimension: int, epsilon: float) -> tuple[float, float]:
 def log_constant(c: Cap, level: float) -> float:
     """Returns log m <= 0, the log of the debiasing constant, for the cap ``c`` and the exact epsilon ``level``.
 
-    With odds p/(1-p) = e^level P/(1-P), m = M [p/P - (1-p)/(1-P)] and E[V | u] = m u (equation (15)). m is calculated
-    as gamma/r (1 - (1-p)/(1-P)), in which no large logarithms cancel.
+    With odds p/(1-p) = e^level P/(1-P), m = M [p/P - (1-p)/(1-P)] and E[V | u] = m u (equation (15)). P, M and gamma
+    are the cap's mass, first moment and threshold. To avoid cancellation, m is calculated as (gamma/r) * (1 -
+    (1-p)/(1-P)), with r = gamma P / M.
     """
     balance = log_expm1(level) + c.log_mass
     return min(0.0, c.log_gamma + log_sigmoid(balance) - c.log_ratio)

@@ -83,7 +83,7 @@ class GridScalar(ABC):
     @property
     @abstractmethod
     def grid_variance(self) -> float:
-        """Variance of a uniformly drawn end point."""
+        """Variance of a length that is drawn uniformly from the grid points."""
 
     @property
     @abstractmethod
@@ -135,7 +135,7 @@ class GridScalar(ABC):
         return max(-low, high)
 
     def outputs(self) -> Vector:
-        """Returns all possible outputs in ascending order, one for each end point; shape (k + 1,)."""
+        """Returns all possible outputs in ascending order, one for each grid point; shape (k + 1,)."""
         return self._debias(self.end_points(np.arange(self.levels + 1)))
 
     def variance(self, radius: float) -> float:
