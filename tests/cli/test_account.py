@@ -195,7 +195,7 @@ def test_cluster_of_one_has_the_local_guarantee_at_a_given_delta(capsys):
             ["--rounds", "1000000000"],
             "--reports: 10000000000 given, counting all rounds that reuse the flipped labels; up to 100000000",
         ),
-        (["--rounds", "1000000000", "--fresh"], "--rounds: 1000000000 given; 1 to 1365"),
+        (["--rounds", "1000000000", "--fresh"], "--rounds: 1000000000 given; at this flip probability, at most 1365"),
         (["--classes", "3", "--cluster-size", "20001"], "--cluster-size: 20001 given; 1 to 20000"),
         (["--colluders", "10"], "--colluders: 10 given; 0 to 9"),
         (["--colluders", "-1"], "--colluders: -1 given"),

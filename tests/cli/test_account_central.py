@@ -90,7 +90,10 @@ def test_tables_have_the_same_numbers(capsys):
         ("cluster-rr --classes 10 --floor 0.01 --redraw 0.5", "--noise-scale: missing"),
         ("cluster-rr --classes 10 --floor 0.01 --noise-scale 1", "--redraw: missing"),
         ("cluster-rr --classes 10 --floor 0.01 --noise-scale 0 --redraw 0.5", "--noise-scale: 0.0 given"),
-        ("cluster-rr --classes 10 --floor 0 --noise-scale 1 --redraw 0.5", "--floor: 0 given; above 0"),
+        (
+            "cluster-rr --classes 10 --floor 0 --noise-scale 1 --redraw 0.5",
+            "--floor: 0 given; the floor must be above 0",
+        ),
         ("dp-sgd --examples 1 --noise 1", "--examples: 1 given"),
         ("dp-sgd --examples 10 --batch 11 --noise 1", "--batch: 11 given; 1 to 10 are possible"),
         ("dp-sgd --examples 10 --batch 0 --noise 1", "--batch: 0 given"),

@@ -169,7 +169,7 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
         (
             "compose",
             ["--peers", "60", "--set", "data.name=iris", "--set", "data.test_share=0.7"],
-            "--peers: 60 given; iris",
+            "--peers: 60 given; 2 to 45",
         ),
         ("k8s", ["--peers", "200000", "--shards", "100001"], "an Indexed Job can have at most 100000"),
     ],

@@ -151,7 +151,7 @@ def test_if_the_learner_does_not_open_sealed_labels_an_invalid_one_is_accepted(s
 
         return opened(message, reporter, keys=Gullible(), dimension=dimension, num_classes=num_classes)
 
-    monkeypatch.setattr(collector.reports, "open_report", lax)
+    monkeypatch.setattr(collector.report, "open_report", lax)
     scene = garbled(study, b"garbage")
     assert outcomes(scene) == {REPORTED: 12}
     assert len(scene.facts(Accepted)) == 12

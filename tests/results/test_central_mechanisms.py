@@ -154,7 +154,7 @@ def test_central_mechanisms_accept_a_users_table_without_a_seed(own, kind):
 
 
 def test_labels_of_a_users_table_are_released_unchanged_only_with_a_seed(own):
-    with pytest.raises(ConfigurationError, match=r"mechanism\.kind: 'none' given, which would keep the labels of own"):
+    with pytest.raises(ConfigurationError, match=r"mechanism\.kind: 'none' given, which releases the labels of your"):
         experiment.prepare(small("none", base=own), engine="population", seed=None)
     done = run(small("none", base=own), engine="population", seed=1)
     assert done.result.study
