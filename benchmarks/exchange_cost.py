@@ -1,11 +1,11 @@
-"""CPU time of a peer's request, answer and report, compared with the unavoidable operations.
+"""CPU time of a peer's probes, request, answer and report, compared with the unavoidable operations.
 
 Real peers and their learner run one round in this process, with real sockets. The second half of the exchange phase has
-only requests and answers, and the report phase only reports and receipts. The CPU time of these two phases is measured
-per peer. The floor is the time for the operations alone: for each peer two POSTs with aiohttp on new connections, five
-Ed25519 signatures and verifications (request and response of both exchanges, and the receipt), and two HPKE encryptions
-and decryptions. It is measured in the same process just before the requests and just after the reports. Expected: at
-most 2.0 times the floor.
+only probes, requests and answers, and the report phase only reports and receipts. The CPU time of these two phases is
+measured per peer. The floor is the time for the operations alone: for each peer seven POSTs with aiohttp on new
+connections, 15 Ed25519 signatures and verifications (request and response of each POST, and the receipt), and
+two HPKE encryptions and decryptions. It is measured in the same process just before the requests and just after the
+reports. Expected: at most 2.0 times the floor.
 
     python benchmarks/exchange_cost.py [--peers 200] [--slow 1]
 
@@ -51,6 +51,7 @@ ASK_BYTES, REPORT_BYTES, BOX_BYTES, SIGNED_BYTES = (
     64,
     400,
 )  # the last two: content of a sealed label, and a signed text
+PROBES = 5
 TARGET = 2.0
 
 
@@ -68,11 +69,11 @@ class Bare:
         self._rng = random.Random(0)  # noqa: S311  draws when to ask, no secret
 
     async def peer(self, asks: float, reports: float) -> None:
-        """Operations of one peer: one exchange within ``asks`` seconds, and another within the following ``reports``
-        seconds."""
+        """Sends request and probes within ``asks`` seconds, and the report within the next ``reports`` seconds."""
         when = asks * self._rng.random()
         await asyncio.sleep(when)
-        await self._exchange(ASK_BYTES, signatures=2, sealed=1, opened=0)
+        probes = [self._exchange(ASK_BYTES, signatures=2, sealed=0, opened=0) for _ in range(PROBES)]
+        await asyncio.gather(self._exchange(ASK_BYTES, signatures=2, sealed=1, opened=0), *probes)
         await asyncio.sleep(asks - when + reports * self._rng.random())
         await self._exchange(
             REPORT_BYTES, signatures=3, sealed=1, opened=2
