@@ -54,6 +54,7 @@ collect: install
 
 test: install  ## style, types and all tests
 	$(MAKE) --no-print-directory -j 2 types lint collect
+	sync  # peers with deadlines must not wait until a new environment is on disk
 	$(TESTING) $(BIN)/pytest $(WORKERS)
 
 soak: install  ## kills real peers and learners 200 times during rounds; about 15 minutes

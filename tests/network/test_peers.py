@@ -62,7 +62,8 @@ def terms(**changes):
         "tolerated_loss": 0.05,
         "minimum_size": 3,
         # The work takes a hundredth of this time. The rest is a reserve for a busy computer and for garbage collection.
-        "deadlines": Deadlines(join=4.0, exchange=7.0, closing=10.0, report=11.0),
+        # The last label request has only a quarter of the exchange phase, in which all three peers wait for the disk.
+        "deadlines": Deadlines(join=5.0, exchange=17.0, closing=21.0, report=22.0),
         "gossip_period": 0.2,
         "study": False,
     }
