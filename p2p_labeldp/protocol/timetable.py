@@ -26,7 +26,7 @@ LEAST_EXCHANGE_SECONDS = 1.0
 # Peers of a local run share one computer, and wait for its cores instead of the network. Processes need half as long
 # for their exchange as for accepting their rosters, packed peers as long. The rest is a margin for other programs.
 LOCAL_EXCHANGE_TIMES = 1.5
-SHORT_EXCHANGE_TIMES, SHORT_EXCHANGE_SECONDS = 3.0, 12.0  # up to this length, a larger margin costs little time
+SHORT_EXCHANGE_TIMES, SHORT_EXCHANGE_SECONDS = 3.0, 14.0  # up to this length, a larger margin costs little time
 LEAST_LOCAL_EXCHANGE_SECONDS = 6.0
 EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of a member's six requests; the learner sends each member the timetable too
 REPORT_TIMES, LEAST_REPORT_SECONDS = 0.4, 0.5
