@@ -11,10 +11,10 @@ shows its accuracy.
 - The table also has the central epsilon that the reduced noise guarantees. It is in the millions, which is no
   protection. Only the local and the reconstruction guarantees remain.
 
-Config: 10,000 clients with five training images each, in published order; q = .003; 100 rounds; gradients clipped to
-norm 1; ScalarDP with eps2 = 10; eps1 in {50, 100, 250, 500} (chosen here, because the paper does not state its values);
-a rho that shrinks nothing; seed 0. The sigma for the target is only used at eps1 = 500, where it is smallest. Accuracy
-is measured on the first 2,000 test images every ten rounds. Curves and learning rates are those of
+Config: 10,000 clients with five training images each, in published order; q = .003; 100 rounds; seed 0. Gradients are
+clipped to norm 1, and ScalarDP has eps2 = 10. The paper does not state its eps1, so we use 50, 100, 250 and 500. rho is
+large enough to leave every report unchanged. The sigma for the target is only used at eps1 = 500, where it is smallest.
+Accuracy is measured on the first 2,000 test images every ten rounds. Curves and learning rates are those of
 ``network_rounds.py``. Sums of reports are drawn by their moments, except for one curve of ten rounds that draws every
 report.
 

@@ -8,9 +8,9 @@ only if all but a few reply, and it reports only if every probed member that is 
 Derivation. A cluster has s members, of which h must hold an answer; d = s - h may be missing. The learner lets a peer
 reach only m members, the peer itself included. f is the flip probability, K the number of classes, q = f/(K-1).
 
-1. The probes are independent of the selected member. With g(m) the probability that they let the peer report (a
-   hypergeometric tail, in which up to d members that are not ready do not count), the peer reports the label of one
-   given member with probability g(m)/s, and reports at all with probability a(m) = g(m) m/s.
+1. The probes are independent of the selected member. They let the peer report with probability g(m). This is a
+   hypergeometric tail, which ignores up to d members that are not ready. So the peer reports the label of one given
+   member with probability g(m)/s, and reports at all with probability a(m) = g(m) m/s.
 2. The report reveals most about one of the m members if the others have another label. It then exceeds e^epsilon by
 
        x(m) = g(m)/s [1 - f - e^epsilon q - (m-1)(e^epsilon - 1) q]_+

@@ -245,7 +245,7 @@ def take_part(
         async with operating(operator, sink) as (watcher, heard):
             await run_peers(parties, heard, stopped=stopping.event(), watcher=watcher, tls=tls)
 
-    event_loop.run(run(), parties=len(parties))
+    event_loop.run(run())
     for name in sorted(missing, key=str):
         ended(Ended(peer=name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY))
 

@@ -23,8 +23,9 @@ KIND = "timetable"
 # verifies the records of all members; in the exchange phase it sends a label request and five probes.
 EXCHANGE_TIMES = 3.0
 LEAST_EXCHANGE_SECONDS = 1.0
-# Peers of a local run share one computer, and wait for its cores instead of the network. Processes need half as long
-# for their exchange as for accepting their rosters, packed peers as long. The rest is a margin for other programs.
+# Peers of a local run share one computer, and wait for its cores instead of the network. The factors below multiply the
+# time in which the rosters were accepted. The exchange needs about half of that time with one peer in each process, and
+# all of it with packed peers. The rest is a margin for other programs.
 LOCAL_EXCHANGE_TIMES = 1.5
 SHORT_EXCHANGE_TIMES, SHORT_EXCHANGE_SECONDS = 3.0, 14.0  # up to this length, a larger margin costs little time
 LEAST_LOCAL_EXCHANGE_SECONDS = 6.0

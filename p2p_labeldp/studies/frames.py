@@ -37,7 +37,7 @@ class Tabular:
 
     def frame(self) -> pd.DataFrame:
         """Returns the result as a pandas data frame."""
-        raise NotImplementedError
+        raise NotImplementedError  # abstract; each subclass has its own columns
 
     def _repr_html_(self) -> str | None:
         try:

@@ -57,19 +57,19 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
 
     def epsilon(self, view: str, delta: float) -> float:
         """Returns an upper bound on epsilon at ``delta`` against the adversary ``view``."""
-        raise NotImplementedError
+        raise NotImplementedError  # abstract; a Struct cannot derive from ABC
 
     def delta(self, view: str, epsilon: float) -> float:
         """Returns an upper bound on delta at ``epsilon`` against the adversary ``view``."""
-        raise NotImplementedError
+        raise NotImplementedError  # abstract; a Struct cannot derive from ABC
 
     def losses(self, view: str) -> PrivacyLossDistribution:
         """Returns a privacy loss distribution that dominates the release, on the grid of ``privacy_profile``."""
-        raise NotImplementedError
+        raise NotImplementedError  # abstract; a Struct cannot derive from ABC
 
     def is_exact(self, view: str) -> bool:
         """Returns whether epsilon and delta are exact, not upper bounds."""
-        raise NotImplementedError
+        raise NotImplementedError  # abstract; a Struct cannot derive from ABC
 
     def joined(self, other: Release) -> Self | None:
         """Returns a release whose privacy loss bounds that of ``self`` and that of ``other``; None if there is none."""
@@ -77,7 +77,7 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
 
     def describe(self) -> str:
         """Returns the release in a few words."""
-        raise NotImplementedError
+        raise NotImplementedError  # abstract; a Struct cannot derive from ABC
 
 
 UNIFORM_RR = "uniform_rr"

@@ -124,7 +124,7 @@ def _kind(data: bytes, name: str) -> str:
 def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Content:
     try:
         archive = zipfile.ZipFile(io.BytesIO(data))
-    except (zipfile.BadZipFile, ValueError, NotImplementedError) as exc:
+    except (zipfile.BadZipFile, ValueError, NotImplementedError) as exc:  # the last: unknown ZIP version
         raise _refused(name, "damaged: its end is missing, or bytes were changed; copy it again") from exc
     with archive:
         files = [one for one in archive.infolist() if not one.is_dir()]
@@ -148,6 +148,7 @@ def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Conte
             with archive.open(chosen[0]) as packed:
                 inner = _bounded(packed, max(1, chosen[0].compress_size), name)
         except (zipfile.BadZipFile, OSError, EOFError, zlib.error, NotImplementedError) as exc:
+            # zipfile raises NotImplementedError for an unknown compression method.
             raise _refused(name, "damaged: its end is missing, or bytes were changed; copy it again") from exc
         except RuntimeError as exc:
             raise _refused(name, "protected by a password; unpack it first") from exc

@@ -93,7 +93,7 @@ class HttpClient:
         self._proxy = proxy
         self._connections = ConnectionLimit(in_all=max_connections, to_one=to_one, apart=apart)
         self._keep_alive = keep_alive
-        # By whether they keep connections. The first request creates each, because a session needs the running loop.
+        # The session under True keeps its connections. Each is created at its first use, in the running loop.
         self._sessions: dict[bool, aiohttp.ClientSession] = {}
 
     async def __aenter__(self) -> Self:

@@ -23,7 +23,9 @@ SEND_SECONDS = 10.0
 # Pause before a message is repeated, in gossip periods. A roster must list every member that a peer has known for half
 # a period. After a longer pause, this includes the members that the peer learned of just after the first message.
 AGAIN_PERIODS = 0.6
-MAX_AGAIN_SECONDS = 1.0  # the gossip period of a large local run is almost a minute
+# The gossip period of a large local run is almost a minute. With a period above 2 s, peers may therefore check their
+# roster without the members that they just learned of. The pause is no defence: a malicious learner can skip it.
+MAX_AGAIN_SECONDS = 1.0
 MAX_PENDING = 512  # messages without a reply; further ones would time out while they wait for a connection
 PROMPT_SHARE = 0.9  # of the members, whose speed counts; the last ones have mostly waited for a repeated message
 DELIVERY_ALARM, TIMETABLE_ALARM = "deliver", "timetable"
@@ -55,7 +57,7 @@ class EarlyEndings:
         self._delivery = 0.0  # seconds until the last member replied to its first message; lost ones don't count
         self._to_deliver: dict[Address, list[Message]] = {}  # for each member, the next message first
         self._unheard: set[Address] = set()  # members that have not replied to their first message
-        self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, the first one first
+        self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
         self._again: list[Address] = []
         self._pause = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
         self._waiting: deque[Address] = deque()  # members whose next message is due

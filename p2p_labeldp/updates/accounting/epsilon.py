@@ -137,7 +137,7 @@ def guarantee_of(epsilons: Mapping[str, float], *, delta: float) -> Guarantee:
 def _multiplier_for(rate: float, rounds: int, epsilon: float, delta: float, accountant: Accountant) -> float:
     """Returns the smallest noise multiplier for a target. The search takes seconds, so the result is cached.
 
-    It depends neither on the population nor on rho.
+    The multiplier is the same for every population size and every rho.
     """
     return least_noise(lambda z: min(_accountants(rate, rounds, z, delta, accountant).values()), epsilon)
 

@@ -27,7 +27,6 @@ from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.engines.processes.event_pipe import EventPipe, write_output
-from p2p_labeldp.engines.processes.learner import MANY
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError
 from p2p_labeldp.events import Event, Exchanged, Traffic
 from p2p_labeldp.network import event_loop
@@ -220,7 +219,7 @@ def main() -> int:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
         return await run(ordered, keys=Keys(secret), place=(host, port), sink=sink, stopped=stopped)
 
-    write_output(msgspec.msgpack.encode(event_loop.run(play(), parties=MANY)))
+    write_output(msgspec.msgpack.encode(event_loop.run(play())))
     return 0
 
 

@@ -46,7 +46,7 @@ def warm_up() -> None:
     )
     rows, labels = np.zeros((4, 1)), np.zeros(4, np.int64)
     virtual.play(UpdateStudy(terms=terms, features=rows, labels=labels, seed=0))
-    event_loop.run(talk_to_oneself(Keys(randomness.replay(0, 0).identity())), parties=1)
+    event_loop.run(talk_to_oneself(Keys(randomness.replay(0, 0).identity())))
 
 
 def run_batch(data: bytes, sink: Sink) -> None:
@@ -58,7 +58,7 @@ def run_batch(data: bytes, sink: Sink) -> None:
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
         await run_contributors(specs, sink, stopped=stopped)
 
-    event_loop.run(run(), parties=len(specs))
+    event_loop.run(run())
 
 
 if __name__ == "__main__":
