@@ -58,7 +58,7 @@ test: install  ## style, types and all tests
 	$(TESTING) $(BIN)/pytest $(WORKERS)
 
 soak: install  ## kills real peers and learners 200 times during rounds; about 15 minutes
-	$(BIN)/python tests/network/killing.py --kills 200
+	$(BIN)/python tests/end_to_end/killing.py --kills 200
 
 soak-sites: install  ## 100 studies of twenty sites in network namespaces, with random faults; needs root and hours
 	OPENBLAS_NUM_THREADS=1 PYTHONPATH=tests $(BIN)/python -m sites.twenty --studies 100 --faults 2 --least 15 --phase 6
@@ -66,7 +66,7 @@ soak-sites: install  ## 100 studies of twenty sites in network namespaces, with 
 soak-containers: install  ## kills, pauses and disconnects 20 containers during rounds; needs Docker, and root to make a base; about 15 minutes
 	[ "$(BASE)" != p2p-labeldp-base ] || docker image inspect $(BASE) > /dev/null 2>&1 || configs/deploy/make-base $(BASE)
 	PYTHON=$(BIN)/python configs/deploy/build-image $(BASE)
-	$(BIN)/python tests/network/containers.py
+	$(BIN)/python tests/end_to_end/containers.py
 
 clean:  ## remove what make made
 	rm -rf $(VENV) .venv-oldest build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache

@@ -12,7 +12,7 @@ from hypothesis import HealthCheck, settings
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.interface import LocalRound
-from p2p_labeldp.network import event_loop as loops
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
@@ -20,12 +20,12 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("unhurried")
 
-ON_BOTH_LOOPS = re.compile(r"(^|\.)network\.(over_http\.|test_host$)")
+ON_BOTH_LOOPS = re.compile(r"(^|\.)network\.(http\.|test_host$)")
 
 
 def pytest_asyncio_loop_factories(config, item):
     """Runs tests of sockets on both event loops: that of a process with one peer, and that of one with many."""
-    loops_of_peers = {"one peer": asyncio.new_event_loop, "many peers": loops.busy}
+    loops_of_peers = {"one peer": asyncio.new_event_loop, "many peers": event_loop.busy}
     if ON_BOTH_LOOPS.search(item.module.__name__):
         return loops_of_peers
     return {"one peer": asyncio.new_event_loop}

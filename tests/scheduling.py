@@ -9,16 +9,16 @@ from xdist.scheduler import LoadFileScheduling
 COMPUTING_WORKERS = 2
 
 WAITING = (
-    "cli/test_by_hand.py",
+    "end_to_end/test_by_hand.py",
     "network/test_peers.py",
-    "network/test_kills.py",
-    "network/test_ten_reports.py",
+    "end_to_end/test_kills.py",
+    "end_to_end/test_known_problems.py",
     "network/test_faulty_answers.py",
     "reports/dashboard/test_watched.py",
     "sites/test_twenty.py",
-    "network/test_hosts.py",
-    "updates/engines/test_processes.py",
-    "network/test_capture.py",
+    "end_to_end/test_hosts.py",
+    "updates/engines/test_launcher.py",
+    "end_to_end/test_capture.py",
     "cli/test_shard.py",
     "contracts/test_host_driver.py",
     "network/test_tls.py",
@@ -26,7 +26,7 @@ WAITING = (
 )
 """Files that wait for 20 s or more, roughly the longest first."""
 
-LONG = ("test_documents.py", "network/test_processes.py")
+LONG = ("test_documents.py", "engines/processes/test_launcher.py")
 """Files that compute for minutes. If they started last, one core would be idle at the end."""
 
 

@@ -12,13 +12,12 @@ import msgspec
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.studies import comparing
-from p2p_labeldp.studies import notebook as studies
+from p2p_labeldp.studies import comparing, notebook
 
 BUILD = Path(__file__).parents[1] / "docs" / "reference" / "build.py"
 PUBLIC = {
     **{name: getattr(p2p_labeldp, name) for name in p2p_labeldp.__all__ if name != "__version__"},
-    **{one.__name__: one for one in (studies.Simulated, studies.Accounted, studies.Planned, studies.Measured)},
+    **{one.__name__: one for one in (notebook.Simulated, notebook.Accounted, notebook.Planned, notebook.Measured)},
     **{one.__name__: one for one in (comparing.compare, comparing.Compared, comparing.Comparison)},
 }
 

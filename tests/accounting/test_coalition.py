@@ -10,8 +10,7 @@ from hypothesis import strategies as st
 
 from accounting import brute_force
 from accounting.exact_values import ALL_ZERO_COALITIONS, COALITIONS
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import coalition, planning
+from p2p_labeldp.accounting import cluster, coalition, planning
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -55,7 +54,7 @@ def test_one_colluder_among_a_thousand_gives_nearly_the_local_epsilon():
 
 def test_without_colluders_the_guarantee_is_that_against_the_learner():
     group = Coalition(cluster_size=20, colluders=0, flip_probability=0.1)
-    assert coalition.epsilon(group, 1 / 400) == resampling.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
+    assert coalition.epsilon(group, 1 / 400) == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
 
 
 @pytest.mark.parametrize(("size", "colluders", "rounds"), [(40, 1, 1), (40, 3, 1), (25, 2, 3)])

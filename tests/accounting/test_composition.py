@@ -7,8 +7,7 @@ from subprocess import run
 import pytest
 from dp_accounting.pld import privacy_loss_distribution as pld
 
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import composition
+from p2p_labeldp.accounting import cluster, composition
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 
 
@@ -16,7 +15,7 @@ from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 @pytest.mark.parametrize("interval", [1e-3, 1e-4])
 def test_every_count_is_within_an_interval_of_dp_accounting(size, flip_probability, interval):
     delta = 1 / size**2
-    exact = resampling.epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
+    exact = cluster.epsilon(cluster_size=size, flip_probability=flip_probability, delta=delta)
     generic = max(
         composition.loss_distribution(
             cluster_size=size, flip_probability=flip_probability, ones=ones, interval=interval
@@ -65,15 +64,15 @@ def test_two_fresh_rounds_have_the_product_distribution_of_the_worst_count():
 def test_fresh_rounds_never_cost_more_than_basic_composition():
     question = {"cluster_size": 30, "flip_probability": 0.1}
     found = composition.fresh_rounds_epsilon(rounds=4, delta=1e-3, **question)
-    assert resampling.epsilon(delta=1e-3, **question) < found
-    assert found <= 4 * resampling.epsilon(delta=1e-3 / 4, **question)
+    assert cluster.epsilon(delta=1e-3, **question) < found
+    assert found <= 4 * cluster.epsilon(delta=1e-3 / 4, **question)
 
 
 def test_composition_accepts_extreme_values():
     ask = composition.fresh_rounds_epsilon
     assert ask(cluster_size=10, flip_probability=0.5, rounds=5, delta=0.0) == 0.0
     assert ask(cluster_size=10, flip_probability=0.0, rounds=5, delta=0.1) == math.inf
-    exact = resampling.epsilon(cluster_size=10, flip_probability=0.1, delta=0.0)
+    exact = cluster.epsilon(cluster_size=10, flip_probability=0.1, delta=0.0)
     assert ask(cluster_size=10, flip_probability=0.1, rounds=3, delta=0.0) == pytest.approx(3 * exact)
     assert ask(cluster_size=10, flip_probability=0.1, rounds=3, delta=1e-20) < 3 * math.log(9)
 

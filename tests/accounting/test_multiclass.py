@@ -7,8 +7,7 @@ import pytest
 
 from accounting import brute_force
 from accounting.exact_values import K_CLASSES
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import multiclass
+from p2p_labeldp.accounting import cluster, multiclass
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -67,7 +66,7 @@ def test_cells_only_raise_the_bound(monkeypatch):
 
 def test_two_classes_are_bounded_by_the_blanket():
     classes = Classes(cluster_size=30, num_classes=2, flip_probability=0.1)
-    exact = resampling.epsilon(cluster_size=30, flip_probability=0.1, delta=1e-3)
+    exact = cluster.epsilon(cluster_size=30, flip_probability=0.1, delta=1e-3)
     assert exact <= multiclass.epsilon(classes, 1e-3)
 
 

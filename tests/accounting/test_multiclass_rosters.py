@@ -8,8 +8,7 @@ from itertools import product
 import pytest
 
 from accounting import brute_force
-from p2p_labeldp.accounting import multiclass, planning
-from p2p_labeldp.accounting import multiclass_rosters as class_rosters
+from p2p_labeldp.accounting import multiclass, multiclass_rosters, planning
 from p2p_labeldp.accounting.distributions.binomial import pmf
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
@@ -137,12 +136,12 @@ def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch)
     fine = planning.roster_profile(*question, num_classes=3)
     for name, value in (("FINE", 8), ("LARGEST_N", 5), ("REPORT_CELLS", 2)):
         with monkeypatch.context() as coarser:
-            coarser.setattr(class_rosters, name, value)
-            class_rosters._grid.cache_clear()
-            class_rosters._bit_sums.cache_clear()
+            coarser.setattr(multiclass_rosters, name, value)
+            multiclass_rosters._grid.cache_clear()
+            multiclass_rosters._bit_sums.cache_clear()
             coarse = ClassRoster(150, 143, 0, 3).delta(0.3, 0.3)
-        class_rosters._grid.cache_clear()
-        class_rosters._bit_sums.cache_clear()
+        multiclass_rosters._grid.cache_clear()
+        multiclass_rosters._bit_sums.cache_clear()
         assert fine * (1 - 1e-9) <= coarse < 20 * fine
         assert coarse != fine
 

@@ -5,8 +5,7 @@ import math
 import pytest
 
 from accounting.exact_values import SHUFFLE
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import shuffle
+from p2p_labeldp.accounting import cluster, shuffle
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
@@ -23,7 +22,7 @@ def test_exact_values_are_met(size, flip_probability, deltas, at_one_over_s2):
 @pytest.mark.parametrize("flip_probability", [0.25, 0.1, 0.01])
 def test_resampling_costs_less_than_the_shuffle_and_the_shuffle_less_than_published_bounds(size, flip_probability):
     question = {"cluster_size": size, "flip_probability": flip_probability, "delta": 1 / size**2}
-    resampled = resampling.epsilon(**question)
+    resampled = cluster.epsilon(**question)
     shuffled = shuffle.epsilon(**question)
     clones, closed = shuffle.clones_epsilon(**question), shuffle.clones_closed_form(**question)
     local = local_epsilon(flip_probability)
@@ -41,7 +40,7 @@ def test_the_closed_form_gives_a_bound_for_large_clusters():
 def test_many_memoised_rounds_tend_to_the_shuffle_from_below():
     question = {"cluster_size": 10, "flip_probability": 0.1, "delta": 0.01}
     shuffled = shuffle.epsilon(**question)
-    costs = [resampling.epsilon(reports=10 * rounds, **question) for rounds in (1, 2, 10, 100)]
+    costs = [cluster.epsilon(reports=10 * rounds, **question) for rounds in (1, 2, 10, 100)]
     assert costs == sorted(costs)
     assert 0.9 * shuffled < costs[-1] <= shuffled * (1 + 1e-9)
 

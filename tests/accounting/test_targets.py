@@ -4,8 +4,7 @@ import math
 
 import pytest
 
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import coalition, planning
+from p2p_labeldp.accounting import cluster, coalition, planning
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.targets import least_size, plan
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
@@ -19,7 +18,7 @@ def test_the_smallest_flip_for_epsilon_one_is_the_tabulated_one_before_rounding_
     found = plan(cluster_size=size, target_epsilon=1.0)
     assert flip - 1e-4 < found.flip_probability <= flip
     assert found.epsilon <= 1.0
-    assert found.epsilon == resampling.epsilon(
+    assert found.epsilon == cluster.epsilon(
         cluster_size=size, flip_probability=found.flip_probability, delta=1 / size**2
     )
     assert (found.binding, found.holding_minimum, found.delta) == ("learner", None, 1 / size**2)
@@ -32,7 +31,7 @@ def test_a_slightly_smaller_flip_misses_the_target(size, target, delta):
     found = plan(cluster_size=size, target_epsilon=target, delta=delta)
     assert found.epsilon <= target
     less = found.flip_probability * (1 - 2e-4)
-    assert resampling.epsilon(cluster_size=size, flip_probability=less, delta=found.delta) > target
+    assert cluster.epsilon(cluster_size=size, flip_probability=less, delta=found.delta) > target
 
 
 def test_the_plateau_at_one_is_crossed():
@@ -80,7 +79,7 @@ def test_the_smallest_size_meets_the_target_and_one_member_fewer_does_not():
     size = least_size(flip_probability=0.1, target_epsilon=0.5, most=5000)
 
     def at(size):
-        return resampling.epsilon(cluster_size=size, flip_probability=0.1, delta=1 / size**2)
+        return cluster.epsilon(cluster_size=size, flip_probability=0.1, delta=1 / size**2)
 
     assert at(size) <= 0.5 < at(size - 1)
     assert least_size(flip_probability=0.5, target_epsilon=0.1, most=100) == 2  # 1/s^2 is 1 for one member

@@ -4,8 +4,7 @@ import math
 
 import pytest
 
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import coalition, shuffle
+from p2p_labeldp.accounting import cluster, coalition, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.planning import plan_roster
@@ -21,7 +20,7 @@ def test_a_cluster_has_four_views():
     stated = views(cluster_size=20, flip_probability=0.1)
     assert [guarantee.view for guarantee in stated] == ["learner", "learner+1", "learner+all", "mates"]
     learner, one, everyone, mates = stated
-    assert learner.epsilon == resampling.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
+    assert learner.epsilon == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
     assert (learner.delta, learner.method) == (1 / 400, "exact: resampling")
     assert one.delta == pytest.approx(0.9 / 20 + 1 / 400)
     assert one.epsilon < 1.5 * learner.epsilon

@@ -10,24 +10,21 @@ from protocol.little_round import LEARNER, OPENED, ROUND, keys, open_roster
 from protocol.little_round import content as record_of
 from protocol.little_round import manifest as manifest_of
 from protocol.little_round import roster as signed_roster
-from protocol.little_run import MANIFEST as FEDERATION
+from updates.protocol.little_run import MANIFEST as FEDERATION
 
-from p2p_labeldp import config
-from p2p_labeldp import events as facts
+from p2p_labeldp import config, events
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_request, verify_response
-from p2p_labeldp.engines import interface as study
-from p2p_labeldp.engines.processes import supervisor as conducting
+from p2p_labeldp.engines import interface
+from p2p_labeldp.engines.processes import supervisor
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, TransportError
 from p2p_labeldp.protocol import admission, manifest, report, roster, timetable, wire
 from p2p_labeldp.protocol import messages as m
-from p2p_labeldp.protocol.gossip import directory
-from p2p_labeldp.protocol.gossip import ready_records as closing
+from p2p_labeldp.protocol.gossip import directory, ready_records
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.summing import counts, lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.results import result as results
-from p2p_labeldp.results.statement import content
-from p2p_labeldp.results.statement import evidence_checks as signed
+from p2p_labeldp.results.statement import content, evidence_checks
 from p2p_labeldp.studies.measuring import row
 from p2p_labeldp.updates.engines.interface import TrainedModel
 from p2p_labeldp.updates.protocol import manifest as federation
@@ -71,7 +68,7 @@ MESSAGES = [
     m.Summands(b"envelope"),
     m.Confirmations(bytes(32)),
     m.Shares(b"sealed"),
-    m.NoSum(facts.Reason.NOT_SUMMED),
+    m.NoSum(events.Reason.NOT_SUMMED),
 ]
 
 
@@ -103,7 +100,7 @@ def open_timetable(envelope):
 
 
 def open_ready(envelope):
-    return closing.ReadyRecords(roster=ROSTER, keys=LEARNER)._open(envelope)
+    return ready_records.ReadyRecords(roster=ROSTER, keys=LEARNER)._open(envelope)
 
 
 RUN = federation.OpenedFederation(
@@ -166,7 +163,11 @@ ENVELOPES = {
         admission.Enrolment(bytes(32)),
         (admission.Enrolment,),
     ),
-    closing.KIND: (open_ready, closing.ReadyRecord(ROUND_ID, ROSTER.digest, True), (closing.ReadyRecord,)),
+    ready_records.KIND: (
+        open_ready,
+        ready_records.ReadyRecord(ROUND_ID, ROSTER.digest, True),
+        (ready_records.ReadyRecord,),
+    ),
     federation.KIND: (open_federation, FEDERATION, (federation.FederationManifest,)),
     federation.OPENING_KIND: (
         open_federated_round,
@@ -253,11 +254,13 @@ ROW = row.Row(
         for name, kind in typing.get_type_hints(row.Row, include_extras=False).items()
     }
 )
-FACT = facts.Ended(peer=3, at=1.5, outcome=facts.Outcome.ABSTAINED, reason=facts.Reason.MATE_TIMEOUT)
-COLLECTED = study.Collected(
-    rosters=(study.CollectedRoster(0, 5, 0.1, 0.04, 5),), reports=(study.CollectedReport(1, 1, 0, (0.5,), 1),)
+FACT = events.Ended(peer=3, at=1.5, outcome=events.Outcome.ABSTAINED, reason=events.Reason.MATE_TIMEOUT)
+COLLECTED = interface.Collected(
+    rosters=(interface.CollectedRoster(0, 5, 0.1, 0.04, 5),), reports=(interface.CollectedReport(1, 1, 0, (0.5,), 1),)
 )
-EVIDENCE = study.Evidence(manifest=b"manifest", rosters=((0, b"roster"),), receipts=((3, b"one"), ("ab", b"another")))
+EVIDENCE = interface.Evidence(
+    manifest=b"manifest", rosters=((0, b"roster"),), receipts=((3, b"one"), ("ab", b"another"))
+)
 STATED = {
     "learner": ME.peer_id.hex(),
     "unsigned_because": None,
@@ -329,20 +332,24 @@ DECODERS = {
     "configuration": Case(
         read_config, b'[data]\nname = "digits"\n[clusters]\ncount = 5\n', ConfigurationError, form="bytes"
     ),
-    "line of facts.jsonl": Case(facts.decode, facts.encode(FACT), ConfigurationError, form="json"),
+    "line of facts.jsonl": Case(events.decode, events.encode(FACT), ConfigurationError, form="json"),
     "line of measure.jsonl": Case(row.from_line, row.to_line(ROW).encode(), ConfigurationError, form="json"),
     "guarantee.json": Case(content.from_file, SIGNED.encode(), ConfigurationError, form="json"),
     "unsigned guarantee.json": Case(content.from_file, UNSIGNED.encode(), ConfigurationError, form="json"),
     "evidence.json": Case(
-        signed.from_file, signed.to_file(EVIDENCE).encode(), ConfigurationError, covers=(study.Evidence,), form="json"
+        evidence_checks.from_file,
+        evidence_checks.to_file(EVIDENCE).encode(),
+        ConfigurationError,
+        covers=(interface.Evidence,),
+        form="json",
     ),
     "what a learner process hands over": Case(
-        partial(conducting.handed_over, kind=study.Collected),
+        partial(supervisor.handed_over, kind=interface.Collected),
         msgspec.msgpack.encode(COLLECTED),
         TransportError,
-        covers=(study.Collected, study.CollectedRoster),
+        covers=(interface.Collected, interface.CollectedRoster),
     ),
     "what a learner of updates hands over": Case(
-        partial(conducting.handed_over, kind=TrainedModel), msgspec.msgpack.encode(TRAINED), TransportError
+        partial(supervisor.handed_over, kind=TrainedModel), msgspec.msgpack.encode(TRAINED), TransportError
     ),
 }

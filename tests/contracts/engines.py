@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.engines import population, virtual
@@ -18,14 +18,14 @@ def on_arrays(study):
     flips = [plan.flip_probability for plan in plans]
     played = population.play(study.labels, clusters, flips, seed=study.seed, num_classes=len(terms.classes))
     reports = list(zip(range(len(study)), clusters.tolist(), played.reports.tolist(), strict=True))
-    return facts.transcript(played.facts()), reports
+    return events.transcript(played.facts()), reports
 
 
 def on_machines(study):
     """Returns transcript and reports of the virtual engine, and the features that the learner received."""
     played = virtual.play(study)
     reports = [(report.peer, report.cluster, report.label) for report in played.collected.reports]
-    return facts.transcript(played.facts), reports, np.array([report.features for report in played.collected.reports])
+    return events.transcript(played.facts), reports, np.array([report.features for report in played.collected.reports])
 
 
 def accuracy(study, features, reports):

@@ -21,13 +21,11 @@ from hypothesis import strategies as st
 import p2p_labeldp
 import p2p_labeldp.updates.protocol
 from contracts.decoders import DECODERS, FACT, MESSAGES, Case, read_config
-from p2p_labeldp import events as facts
-from p2p_labeldp import protocol, updates
+from p2p_labeldp import events, protocol, updates
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.protocol import effects, wire
+from p2p_labeldp.protocol import effects, stored_events, wire
 from p2p_labeldp.protocol import messages as m
-from p2p_labeldp.protocol import stored_events as kept
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
 
@@ -38,7 +36,9 @@ def _directory(tmp_path_factory):
 
 PARTS = (m.Place, m.Contact)  # inside Digest and Offer
 NOT_READ = (m.Message,)  # a base
-KEPT = {one for one in vars(kept).values() if isinstance(one, type) and one.__module__ == kept.__name__}  # on disk
+KEPT = {
+    one for one in vars(stored_events).values() if isinstance(one, type) and one.__module__ == stored_events.__name__
+}  # on disk
 EFFECTS = {effects.Address, *typing.get_args(effects.Effect)}  # from a machine to its host, in memory
 PIPED = {RoundParameters}  # from a launcher to its own learner process
 
@@ -51,7 +51,7 @@ READ_ELSEWHERE = {
     "studies/saved_account.py": "an account in a file of the user's; tests/studies/test_accountant.py",
     "data/user_tables/csv_reader.py": "a table of the user's; tests/owndata",
     "deployment/shard.py": "the operator's own peers; tests/cli/test_shard.py",
-    "engines/processes/single_party.py": "a study's own specs; tests/network/test_hosts.py",
+    "engines/processes/single_party.py": "a study's own specs; tests/end_to_end/test_hosts.py",
     "results/saved_run.py": "a run's own directory; tests/cli/test_report.py",
     "results/saved_model.py": "a run's own directory; tests/results/test_saved_model.py",
     "updates/engines/learner.py": "the launcher's order, from a pipe of its own",
@@ -245,7 +245,7 @@ def test_a_decoder_that_raises_another_exception_is_detected():
     """Control: the same inputs for decoders that do not convert exceptions."""
     bare = {
         "message": Case(msgspec.msgpack.Decoder(m.AnyMessage).decode, wire.encode(MESSAGES[0])),
-        "fact": Case(msgspec.json.Decoder(facts.AnyFact).decode, facts.encode(FACT), ConfigurationError, form="json"),
+        "fact": Case(msgspec.json.Decoder(events.AnyFact).decode, events.encode(FACT), ConfigurationError, form="json"),
         "configuration": Case(lambda data: tomllib.loads(data.decode()), b"a = 1", ConfigurationError),
         "clustering": Case(lambda data: Clustering(**msgspec.msgpack.decode(data)), b"\x80", ConfigurationError),
     }

@@ -6,11 +6,11 @@ import logging
 import socket
 
 import pytest
-from network.over_http.wire import until as until_true
+from network.http.wire import until as until_true
 
 from contracts.driver_contract import DriverContract, StoreFailed
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.network import event_loop as loops
+from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol.address import Address
@@ -26,7 +26,7 @@ class HostDriver:
 
     def play(self, machines, *, until, absent=(), silent=(), broken_store=False):
         journal = []
-        loops.run(self._play(journal, machines, until, absent, silent, broken_store), parties=self._parties)
+        event_loop.run(self._play(journal, machines, until, absent, silent, broken_store), parties=self._parties)
         return journal
 
     async def _play(self, journal, machines, until, absent, silent, broken_store):

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from contracts.engines import accuracy, on_arrays, on_machines
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.events import Ended, Outcome
 
@@ -18,7 +18,7 @@ def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(study_o
     assert again == transcript
     assert machine_reports == reports
     assert len(reports) == len(study) == 80
-    ended = [fact for fact in map(facts.decode, transcript) if isinstance(fact, Ended)]
+    ended = [fact for fact in map(events.decode, transcript) if isinstance(fact, Ended)]
     assert [fact.outcome for fact in ended] == [Outcome.REPORTED] * 80
     assert accuracy(study, features, machine_reports) == accuracy(study, study.features, reports)
 
@@ -51,4 +51,4 @@ def test_first_contacts_and_latency_do_not_change_the_round(study_of):
     expected = on_arrays(study_of(seed=3))
     assert on_machines(study_of(seed=3, topology_seed=8))[:2] == expected
     slow = virtual.play(study_of(seed=3), latency=(0.05, 0.2))
-    assert facts.transcript(slow.facts) == expected[0]
+    assert events.transcript(slow.facts) == expected[0]

@@ -10,8 +10,7 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from p2p_labeldp import config, randomness
-from p2p_labeldp import events as facts
+from p2p_labeldp import config, events, randomness
 from p2p_labeldp.accounting.planning import plan_roster
 from p2p_labeldp.data import clustering, datasets
 from p2p_labeldp.engines import population
@@ -78,14 +77,14 @@ def test_each_peer_has_a_request_an_answer_a_report_and_an_outcome():
             Ended(peer=i, outcome=Outcome.REPORTED),
         ]
     assert told == expected
-    assert [facts.decode(facts.encode(fact)) for fact in told] == told
-    assert len(facts.transcript(told)) == 20
+    assert [events.decode(events.encode(fact)) for fact in told] == told
+    assert len(events.transcript(told)) == 20
 
 
 def test_the_same_seed_gives_the_same_round_and_another_seed_or_number_another_one():
     labels, clusters = np.zeros(200, dtype=int), equal_clusters(4, 50)
     rounds = [
-        facts.transcript(play(labels, clusters, [0.1] * 4, seed=s, round_number=r).facts())
+        events.transcript(play(labels, clusters, [0.1] * 4, seed=s, round_number=r).facts())
         for s, r in ((0, 0), (0, 0), (1, 0), (0, 1))
     ]
     assert rounds[0] == rounds[1]

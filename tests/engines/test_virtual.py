@@ -13,7 +13,7 @@ import pytest
 from scipy import stats
 
 import p2p_labeldp
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.crypto import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
@@ -163,14 +163,14 @@ class Caller:
     def wake(self, now):
         self.due = None
         self.out += [
-            Persist(facts.Asked(peer="caller", at=now, mate="callee")),
+            Persist(events.Asked(peer="caller", at=now, mate="callee")),
             Persist(
-                facts.Flipped(
+                events.Flipped(
                     peer="caller", at=now, label_id="", flip_probability=0.1, flipped_label=1, round_id="", roster=""
                 )
             ),
             Send(0, self.to, GetRoster(bytes(32), 0), self.timeout),
-            Observed(facts.Held(peer="caller", at=now)),
+            Observed(events.Held(peer="caller", at=now)),
         ]
 
     def wake_at(self):
@@ -224,7 +224,7 @@ def test_a_message_takes_its_latency_each_way():
     assert callee.got == [(GetRoster(bytes(32), 0), b"caller", 1.25)]
     assert caller.heard == [(Done(), 1.5)]
     assert network.messages == 2
-    assert [type(fact) for fact in network.facts] == [Asked, facts.Held]  # in order, without the flipped label
+    assert [type(fact) for fact in network.facts] == [Asked, events.Held]  # in order, without the flipped label
 
 
 def test_an_address_without_a_peer_is_unreachable():

@@ -8,7 +8,7 @@ import pytest
 from p2p_labeldp.accounting.planning import plan_roster
 from p2p_labeldp.data import datasets
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import suggested_clusters as suggestion
+from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.experiment.suggested_clusters import count_for, suggest
 
 ASKED = {"num_classes": 2, "target_epsilon": 1.0, "tolerated_loss": 0.05, "minimum_size": 20, "seed": 0}
@@ -52,7 +52,7 @@ def test_sizes_and_flips_are_those_of_the_clusters():
 
 
 def test_labels_are_no_argument():
-    assert not [name for name in inspect.signature(suggestion.suggest).parameters if "label" in name]
+    assert not [name for name in inspect.signature(suggested_clusters.suggest).parameters if "label" in name]
 
 
 def test_fewer_rows_than_a_cluster_are_refused():

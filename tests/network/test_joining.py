@@ -7,7 +7,7 @@ from functools import partial
 import msgspec
 import pytest
 
-from network.over_http import wire
+from network.http import wire
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network.host import FIRST_ANSWER_SECONDS, fetch_manifest
 from p2p_labeldp.network.http import HttpClient

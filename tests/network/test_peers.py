@@ -23,9 +23,8 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Outcome, Reason, Rejected
-from p2p_labeldp.network import host
+from p2p_labeldp.network import host, peers
 from p2p_labeldp.network import learner as learner_process
-from p2p_labeldp.network import peers as peer_process
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.learner import serve
@@ -38,7 +37,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.admission import enrol
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.peer import restart as restoring
+from p2p_labeldp.protocol.peer import restart
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import JoinedAs
@@ -245,7 +244,7 @@ async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkey
     """Peers of a local run do not log this."""
     monkeypatch.setattr(host, "SILENT_SECONDS", 0.0)
     monkeypatch.setattr(host, "RETRY_SECONDS", (0.01, 0.01))
-    monkeypatch.setattr(peer_process, "PATIENCE_SECONDS", 0.1)
+    monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.1)
     nobody, *ports = free_ports(4)
     ends = []
     with ExitStack() as keep:
@@ -261,7 +260,7 @@ async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkey
 async def test_a_small_clock_difference_is_accepted_and_a_large_one_fails_with_its_reason(
     tmp_path, monkeypatch, off, expected
 ):
-    monkeypatch.setattr(peer_process, "HttpClient", partial(HttpClient, wall_clock=lambda: time.time() + off))
+    monkeypatch.setattr(peers, "HttpClient", partial(HttpClient, wall_clock=lambda: time.time() + off))
     ends, _, _ = await play(tmp_path, keep=None)
     assert ends == [expected] * 3
 
@@ -352,7 +351,7 @@ async def test_a_restarted_peer_waits_for_its_learner_only_until_the_end_of_its_
 @pytest.mark.parametrize("told_to_end", [False, True])
 async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, monkeypatch, told_to_end):
     """Otherwise another restart could publish another outcome."""
-    monkeypatch.setattr(peer_process, "PATIENCE_SECONDS", 0.5)
+    monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.5)
     ports, gone = free_ports(3), Address(LEARNER.peer_id, "127.0.0.1", free_ports(1)[0])
     stopped = asyncio.Event()
     if told_to_end:
@@ -362,7 +361,7 @@ async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, mon
         party.store(left_behind(party, over_by=time.time() + 3600.0))
         heard = []
         await run_peers([party], heard.append, stopped=stopped)
-        past = restoring.read(party.store.facts())
+        past = restart.read(party.store.facts())
     (end,) = (fact for fact in heard if isinstance(fact, Ended))
     expected = (Outcome.ABSTAINED, Reason.NOT_READY) if told_to_end else (Outcome.UNREACHABLE, None)
     assert (end.outcome, end.reason) == expected
@@ -371,7 +370,7 @@ async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, mon
 
 @pytest.mark.parametrize("fails", [False, True])
 async def test_one_peer_of_a_process_requests_the_round_before_the_others(fails):
-    scout, out, back = peer_process.Scout(), [], asyncio.Event()
+    scout, out, back = peers.Scout(), [], asyncio.Event()
 
     async def ask(name):
         async with scout:

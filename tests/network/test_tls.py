@@ -13,8 +13,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 from free_ports import free_ports
 
-from p2p_labeldp import events as facts
-from p2p_labeldp import randomness
+from p2p_labeldp import events, randomness
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
@@ -110,7 +109,7 @@ async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, stud
     )
     await run_peers([of_study(spec, ring) for spec, ring in zip(specs, rings, strict=True)], heard.append, tls=both)
     await serving
-    assert facts.transcript(heard) == facts.transcript(virtual.play(study).facts)
+    assert events.transcript(heard) == events.transcript(virtual.play(study).facts)
 
 
 async def test_with_tls_messages_are_not_readable_on_the_network(tmp_path):

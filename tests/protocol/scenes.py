@@ -5,8 +5,7 @@ from functools import partial
 
 import msgspec
 
-from p2p_labeldp import events as facts
-from p2p_labeldp import randomness
+from p2p_labeldp import events, randomness
 from p2p_labeldp.engines.interface import of_study, peer_specs
 from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
 from p2p_labeldp.errors import ProtocolError
@@ -129,8 +128,8 @@ class Scene:
             opened = manifests.open_manifest(reply.manifest, keys=party.keys, learner=party.learner.peer_id)
         except ProtocolError as exc:  # as a peer process has it
             about = f"policy: manifest: {getattr(exc, 'detail', '') or exc}"
-            end = facts.Ended(peer=ordinal, outcome=facts.Outcome.REFUSED, reason=facts.Reason.POLICY)
-            self.network.facts += [facts.Rejected(peer=ordinal, about=about), end]
+            end = events.Ended(peer=ordinal, outcome=events.Outcome.REFUSED, reason=events.Reason.POLICY)
+            self.network.facts += [events.Rejected(peer=ordinal, about=about), end]
             return
         peer = self.peers[ordinal] = party.peer(opened)
         peer = self._made(ordinal, peer) or peer
@@ -156,7 +155,7 @@ class Scene:
     def ends(self):
         """Returns outcome and reason of each peer, and checks that each ended once."""
         found = {}
-        for fact in self.facts(facts.Ended):
+        for fact in self.facts(events.Ended):
             assert fact.peer not in found
             found[fact.peer] = (fact.outcome, fact.reason)
         return found
@@ -164,7 +163,7 @@ class Scene:
     def mates(self):
         """Returns the selected member of each peer, and checks that each selected once."""
         found = {}
-        for fact in self.facts(facts.Asked):
+        for fact in self.facts(events.Asked):
             assert fact.peer not in found
             found[fact.peer] = fact.mate
         return found

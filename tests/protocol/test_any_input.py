@@ -9,7 +9,7 @@ from hypothesis.stateful import rule, run_state_machine_as_test
 from p2p_labeldp.crypto import sealing
 from p2p_labeldp.events import Accepted, Answered, Asked, Committed, Ended, Flipped, Ready, Rejected, Reported
 from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.gossip import ready_records as closing
+from p2p_labeldp.protocol.gossip import ready_records
 from p2p_labeldp.protocol.learner import collector
 from p2p_labeldp.protocol.messages import (
     Answer,
@@ -67,8 +67,8 @@ RECORDS = st.lists(
 
 
 def ready(number, holding):
-    content = closing.ReadyRecord(OPENED.round_id, ROSTER.digest, holding)
-    return keys(number).sign(closing.KIND, msgspec.msgpack.encode(content))
+    content = ready_records.ReadyRecord(OPENED.round_id, ROSTER.digest, holding)
+    return keys(number).sign(ready_records.KIND, msgspec.msgpack.encode(content))
 
 
 READY = {number: ready(number, True) for number in MEMBERS}

@@ -9,7 +9,7 @@ from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Outcome, Reason
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.learner import collector
 from p2p_labeldp.protocol.messages import Answer, Ask, GetManifest, GetRoster, Receipt, Refusal, Report
-from p2p_labeldp.protocol.peer import resampling as exchange
+from p2p_labeldp.protocol.peer import resampling
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from protocol.scenes import Scene
 
@@ -26,14 +26,14 @@ def study(study_of):
 
 def unbound(monkeypatch, *, binds):
     """Switches the check off: an answer is bound only to those of (round, roster, recipient) that ``binds`` returns."""
-    bound = exchange.answer_info
+    bound = resampling.answer_info
 
     def loose(round_id, roster, asker):
         return bound(
             *(value if kept else bytes(32) for value, kept in zip((round_id, roster, asker), binds, strict=True))
         )
 
-    for module in (exchange, report):
+    for module in (resampling, report):
         monkeypatch.setattr(module, "answer_info", loose)
 
 

@@ -17,10 +17,7 @@ from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.admission import Admission, enrol
 from p2p_labeldp.protocol.manifest import Masking
 from p2p_labeldp.protocol.messages import Contradiction
-from p2p_labeldp.protocol.peer import exchange_phase as exchanging
-from p2p_labeldp.protocol.peer import join_phase as joining
-from p2p_labeldp.protocol.peer import label_ledger as ledger
-from p2p_labeldp.protocol.peer import peer, policy
+from p2p_labeldp.protocol.peer import exchange_phase, join_phase, label_ledger, peer, policy
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.stored_events import Summed
@@ -188,7 +185,9 @@ def sentences(module):
 def test_every_refusal_message_is_compared():
     said = [fact.about for why in REFUSED for fact in REFUSED[why](0).facts(Rejected)]
     known = {
-        one for module in (policy, peer, joining, exchanging, roster, ledger, admission) for one in sentences(module)
+        one
+        for module in (policy, peer, join_phase, exchange_phase, roster, label_ledger, admission)
+        for one in sentences(module)
     }
     assert len(known) > 20
     unsaid = {one for one in known if not any(re.fullmatch(f"(policy: )?{one}", about) for about in said)}

@@ -7,7 +7,7 @@ from p2p_labeldp.events import Accepted, Held, Outcome, Reason, transcript
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, GetRoster, Push, Receipt, Refusal, Report
-from p2p_labeldp.protocol.peer import resampling as exchange
+from p2p_labeldp.protocol.peer import resampling
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.peer import Peer, PeerState
 from protocol.scenes import Scene
@@ -168,7 +168,7 @@ def test_without_the_check_of_phases_a_late_answer_is_kept_and_reported(tolerant
             self._peer.observe(Held(peer=self._peer.name, at=now))
 
     monkeypatch.setattr(ExchangePhase, "_take_answer", any_time)
-    monkeypatch.setitem(exchange.TRANSITIONS, (exchange.Asking.EMPTY, "box"), exchange.Asking.HOLDING)
+    monkeypatch.setitem(resampling.TRANSITIONS, (resampling.Asking.EMPTY, "box"), resampling.Asking.HOLDING)
     scene = late_answers(tolerant)
     assert VICTIM in {fact.peer for fact in scene.facts(Held)}
     assert scene.ends()[VICTIM] == REPORTED

@@ -8,7 +8,7 @@ import pytest
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.events import Outcome, Reason, Rejected, Reported
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.gossip import ready_records as closing
+from p2p_labeldp.protocol.gossip import ready_records
 from p2p_labeldp.protocol.messages import Contradiction, Done, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.peer import PeerState
 from protocol.little_round import DEADLINES, OPENED, committed, keys, open_round
@@ -63,7 +63,7 @@ def test_with_one_roster_all_report(study):
 
 
 def test_if_no_peer_requests_the_other_roster_reports_are_sent(study, monkeypatch):
-    monkeypatch.setattr(closing, "MAX_ELSEWHERE", 0)
+    monkeypatch.setattr(ready_records, "MAX_ELSEWHERE", 0)
     scene = split(study, range(6))
     assert MISMATCH not in scene.ends().values()
     assert scene.facts(Reported)

@@ -12,8 +12,7 @@ from hypothesis import strategies as st
 from p2p_labeldp.errors import MalformedMessage, ProtocolError
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import admission, manifest, report, roster, wire
-from p2p_labeldp.protocol.gossip import directory
-from p2p_labeldp.protocol.gossip import ready_records as closing
+from p2p_labeldp.protocol.gossip import directory, ready_records
 from p2p_labeldp.protocol.messages import (
     MAX_CLUSTER_SIZE,
     MAX_CONTACTS,
@@ -226,7 +225,7 @@ OPENERS = {
         data, keys=LEARNER, opened=dataclasses.replace(OPENED, learner=keys(1).peer_id), cluster=0
     ),
     admission.KIND: lambda data: admission.signer_of(data, LEARNER),
-    closing.KIND: lambda data: closing.ReadyRecords(roster=open_roster(), keys=LEARNER)._open(data),
+    ready_records.KIND: lambda data: ready_records.ReadyRecords(roster=open_roster(), keys=LEARNER)._open(data),
 }
 SHORT = st.binary(max_size=31)  # a list of one id is an enrolment, which any key can sign
 PAYLOADS = st.one_of(

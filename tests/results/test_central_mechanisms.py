@@ -14,7 +14,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended
 from p2p_labeldp.experiment import central_release, run
 from p2p_labeldp.mechanisms.interface import LabelMechanism
-from p2p_labeldp.results import central_mechanisms as central
+from p2p_labeldp.results import central_mechanisms
 
 SMALL = {"data": {"name": "breast-cancer", "peers": 80}, "clusters": {"count": 6, "minimum_size": 8}}
 KINDS = ("masked_counts", "uniform_rr", "cluster_rr", "none")
@@ -118,7 +118,7 @@ def test_absent_classes_do_not_change_the_classes(tiny, kind):
         assert played.targets.shape == (tiny_images.TRAIN, 10)
         assert played.targets.sum(axis=1) == pytest.approx(1)
     whole = np.arange(tiny_images.TRAIN) % 10
-    full = central.mechanism_of(images(kind), 10)
+    full = central_mechanisms.mechanism_of(images(kind), 10)
     assert full == prepared.mechanism  # depends only on the configuration and the number of classes
     assert central_release.play(full, whole, prepared.clusters, seed=0).labels.shape == played.labels.shape
     done = run(images(kind, "mechanism.target_epsilon=8"), engine="population", seed=0, data_directory=str(tiny))

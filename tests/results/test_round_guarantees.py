@@ -7,14 +7,14 @@ import pytest
 from p2p_labeldp import config
 from p2p_labeldp.accounting import planning, shuffle
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import round_guarantees as promise
+from p2p_labeldp.results import round_guarantees
 
 CONFIG = config.from_mapping({"data": {"name": "digits"}, "mechanism": {"target_epsilon": 1.0}})
 
 
 def promised(*rosters, chosen=CONFIG):
-    clusters = promise.of_clusters(rosters, chosen, 2)
-    return {view.view: view for view in promise.of_views(rosters, clusters, chosen, 2)}
+    clusters = round_guarantees.of_clusters(rosters, chosen, 2)
+    return {view.view: view for view in round_guarantees.of_views(rosters, clusters, chosen, 2)}
 
 
 def roster(size, flip, cluster=0):
@@ -22,7 +22,7 @@ def roster(size, flip, cluster=0):
 
 
 def test_without_rosters_there_are_no_views():
-    assert promise.of_views([], [], CONFIG, 2) == []
+    assert round_guarantees.of_views([], [], CONFIG, 2) == []
 
 
 def test_a_single_cluster_keeps_its_method():
@@ -38,19 +38,19 @@ def test_a_single_cluster_keeps_its_method():
 def test_quick_coalition_bounds_are_at_least_the_searched_value(monkeypatch, size):
     flip = planning.plan_roster(size, 1.0, 0.05).flip_probability
     searched = promised(roster(size, flip))["learner+1"]
-    promise._roster_views.cache_clear()
-    monkeypatch.setattr(promise, "SEARCHED_SIZE", 5)
+    round_guarantees._roster_views.cache_clear()
+    monkeypatch.setattr(round_guarantees, "SEARCHED_SIZE", 5)
     tried = promised(roster(size, flip))
     assert set(tried) == {"learner", "learner+1", "learner+all", "mates"}
     assert tried["learner+1"].method == "bound: coalition in the roster, not searched"
     assert tried["learner+1"].delta == pytest.approx(searched.delta)
     assert searched.epsilon <= tried["learner+1"].epsilon < tried["learner+all"].epsilon
-    promise._roster_views.cache_clear()
-    monkeypatch.setattr(promise, "TRIED_SIZE", 5)
+    round_guarantees._roster_views.cache_clear()
+    monkeypatch.setattr(round_guarantees, "TRIED_SIZE", 5)
     local = promised(roster(size, flip))
     assert local["learner+1"].method == "bound: the local value"
     assert (local["learner+1"].epsilon, local["learner+1"].delta) == (local["learner+all"].epsilon, 0)
-    promise._roster_views.cache_clear()
+    round_guarantees._roster_views.cache_clear()
 
 
 @pytest.mark.parametrize("size", [20, 200])
@@ -68,9 +68,9 @@ def test_without_flips_only_members_alone_have_epsilon_0(size):
 
 def test_a_permutation_gets_the_smallest_flip_with_five_digits():
     for size, target in ((2, 1.0), (20, 0.5), (500, 1.0)):
-        plan = promise.plan_permutation(size, target)
+        plan = round_guarantees.plan_permutation(size, target)
         question = {"cluster_size": size, "delta": 1 / size**2}
         assert shuffle.epsilon(flip_probability=plan.flip_probability, **question) <= target
         assert shuffle.epsilon(flip_probability=plan.flip_probability * (1 - 2e-4), **question) > target
         assert plan.holding_minimum == size
-    assert promise.plan_for_permutation(20, None, 0.25).flip_probability == 0.25
+    assert round_guarantees.plan_for_permutation(20, None, 0.25).flip_probability == 0.25

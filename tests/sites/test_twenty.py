@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from network.hosts import why_not
+from end_to_end.hosts import why_not
 
 pytestmark = pytest.mark.processes
 

@@ -29,7 +29,7 @@ import time
 import traceback
 from pathlib import Path
 
-from network.hosts import SUBNET, Hosts, ip
+from end_to_end.hosts import SUBNET, Hosts, ip
 
 AHEAD = 0.0  # seconds by which the clock of this process is wrong
 NAMES = ("Graz", "Turin", "Lyon", "Oslo", "Porto", "Ghent", "Brno", "Basel", "Cork", "Split", "Tartu", "Lund", "Leeds",

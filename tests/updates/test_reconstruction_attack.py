@@ -9,7 +9,7 @@ import pytest
 from scipy.special import betainc
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.updates import reconstruction_attack as reconstruction
+from p2p_labeldp.updates import reconstruction_attack
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
 from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
@@ -149,9 +149,9 @@ def test_attack_without_information_has_the_success_of_the_prior():
 
 
 def test_blocks_have_the_right_number_of_trials(monkeypatch):
-    monkeypatch.setattr(reconstruction, "_ENTRIES_AT_ONCE", 100)
+    monkeypatch.setattr(reconstruction_attack, "_ENTRIES_AT_ONCE", 100)
     mechanism = PrivUnitInfinity.calibrated(dimension=7, epsilon=1.0)
-    assert list(reconstruction._blocks(33, 7)) == [14, 14, 5]
+    assert list(reconstruction_attack._blocks(33, 7)) == [14, 14, 5]
     assert attack_direction(mechanism, alpha=2.0, trials=33, rng=coin()).breaches == 33
     assert attack_dictionary(mechanism, members=3, wrong=3, trials=33, rng=coin()).breaches == 33
 

@@ -7,9 +7,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.accounting.cluster import epsilon, loss, profile
-from p2p_labeldp.accounting.distributions import branch_and_bound as scan
-from p2p_labeldp.accounting.distributions import exact_loss as exact
-from p2p_labeldp.accounting.distributions import lower_tail as tails
+from p2p_labeldp.accounting.distributions import branch_and_bound, exact_loss, lower_tail
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, log_pmf, pmf
 from p2p_labeldp.accounting.distributions.branch_and_bound import (
     Cluster,
@@ -24,8 +22,8 @@ CASES = [(200, 200, 0.25), (200, 200, 0.01), (150, 180, 0.1), (150, 120, 0.3), (
 
 def both_ways(monkeypatch, question):
     by_tables = question()
-    monkeypatch.setattr(exact, "TABLE_WORK", 0)
-    monkeypatch.setattr(exact, "TABLE_ENTRIES", 0)
+    monkeypatch.setattr(exact_loss, "TABLE_WORK", 0)
+    monkeypatch.setattr(exact_loss, "TABLE_ENTRIES", 0)
     return by_tables, question()
 
 
@@ -162,7 +160,7 @@ def test_the_bound_by_cells_covers_each_count_and_is_no_worse_than_the_simple_on
 
 def test_cells_hold_all_of_the_probability():
     for width, truthful, most in ((100, 0.02, 37), (100, 0.02, 100), (5000, 0.1, 800), (3, 1.0, 3)):
-        cells = scan._cells(width, truthful, most)
+        cells = branch_and_bound._cells(width, truthful, most)
         ends = [end for end, _ in cells]
         assert ends == sorted(set(ends))
         assert ends[-1] == most
@@ -171,14 +169,14 @@ def test_cells_hold_all_of_the_probability():
 
 
 def test_the_walk_gives_the_distributions_of_the_definition():
-    mixture = tails.Mixture(ones=20, zeros=300, uniform=60, reports=500, flip_probability=0.1)
+    mixture = lower_tail.Mixture(ones=20, zeros=300, uniform=60, reports=500, flip_probability=0.1)
     others = np.convolve(np.convolve(pmf(20, 0.9, 0, 20), pmf(300, 0.1, 0, 300)), pmf(60, 0.5, 0, 60))
     t = np.arange(501)
     law = sum(p * np.exp(log_pmf(500, m / 381, t)) for m, p in enumerate(others) if 0 < m < 381)
-    blocks = list(tails.walk(mixture, 0.0))
+    blocks = list(lower_tail.walk(mixture, 0.0))
     walked = np.concatenate([block.zero for block in blocks]) * math.exp(-2 * LOG_SCALE)
     assert walked == pytest.approx(law, rel=1e-10)
-    cut = list(tails.walk(mixture, 1e-8))
+    cut = list(lower_tail.walk(mixture, 1e-8))
     kept = sum(float(block.zero.sum()) for block in cut) * math.exp(-2 * LOG_SCALE)
     assert 1 - cut[-1].omitted <= kept <= 1 + 1e-12
     assert cut[-1].omitted < 1e-6
@@ -216,7 +214,7 @@ def test_branch_and_bound_gives_a_tight_bound_for_random_clusters(monkeypatch):
 
     def ask():
         return [
-            (exact.loss_at_delta(cluster, delta).epsilon, exact.loss_at_epsilon(cluster, point).delta)
+            (exact_loss.loss_at_delta(cluster, delta).epsilon, exact_loss.loss_at_epsilon(cluster, point).delta)
             for cluster, delta, point in questions
         ]
 

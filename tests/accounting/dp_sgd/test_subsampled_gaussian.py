@@ -4,8 +4,7 @@ import math
 
 import pytest
 
-from p2p_labeldp.accounting.dp_sgd import gaussian
-from p2p_labeldp.accounting.dp_sgd import subsampled_gaussian as subsampled
+from p2p_labeldp.accounting.dp_sgd import gaussian, subsampled_gaussian
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian, least_noise, noise_for
 from p2p_labeldp.errors import ConfigurationError
 
@@ -70,7 +69,7 @@ def test_epsilon_of_many_steps_is_at_least_the_exact_one(monkeypatch, delta):
     assert exact <= found
     assert math.isinf(found) == (delta == 1e-12)
     if delta == 1e-12:
-        monkeypatch.setattr(subsampled, "CONVOLUTION_ERROR", 0.0)
+        monkeypatch.setattr(subsampled_gaussian, "CONVOLUTION_ERROR", 0.0)
         rounding = steps.pld_epsilon(delta, relation="add_or_remove")  # below with AVX-512, above without
         assert rounding != pytest.approx(exact, rel=0.01)
 

@@ -5,7 +5,7 @@ from random import Random
 import numpy as np
 import pytest
 
-from p2p_labeldp.data import user_tables as owndata
+from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
 from p2p_labeldp.errors import ConfigurationError
 
@@ -26,7 +26,7 @@ BASE = {"age": lambda i: 20 + i * 7 % 31, "label": lambda i: "yes" if i % 3 else
 
 def loaded(tmp_path, more=(), *, label="label", separator=",", **said):
     path = table(tmp_path, {**BASE, **dict(more)}, separator=separator)
-    return owndata.load(path, label=label, choices=Choices(**said))
+    return user_tables.load(path, label=label, choices=Choices(**said))
 
 
 def refusal(tmp_path, more=(), **said):
@@ -224,7 +224,7 @@ def test_too_few_rows_are_refused(tmp_path):
     path = tmp_path / "few.csv"
     path.write_text("a,label\n" + "1,x\n2,y\n" * 4)
     with pytest.raises(ConfigurationError, match=r"8 rows with a label; 10 or more are needed"):
-        owndata.load(path, label="label")
+        user_tables.load(path, label="label")
 
 
 def test_spaces_around_labels_are_ignored_and_given_classes_match_every_spelling(tmp_path):
@@ -286,19 +286,23 @@ def test_rows_that_are_alike_are_counted(tmp_path):
 
 def test_only_the_check_that_reads_labels_finds_a_column_that_reveals_them(tmp_path):
     found = loaded(tmp_path, {"code": lambda i: "x" if i % 3 else "y", "noise": lambda i: i * 13 % 17})
-    [line] = owndata.diagnostics(found.features, found.names, found.labels)
+    [line] = user_tables.diagnostics(found.features, found.names, found.labels)
     assert line.startswith("'code=y' alone tells the label of 100% of the rows")
     assert not any("tells the label of" in note for note in found.notes)
     shuffled = np.random.default_rng(1).permutation(found.labels)
-    assert owndata.diagnostics(found.features, found.names, shuffled) == []
+    assert user_tables.diagnostics(found.features, found.names, shuffled) == []
 
 
 def test_arrays_are_accepted_as_in_scikit_learn():
     features = np.arange(60.0).reshape(20, 3)
-    found = owndata.from_arrays(features, ["b", "a"] * 10)
+    found = user_tables.from_arrays(features, ["b", "a"] * 10)
     assert (found.names, found.label_space.classes) == (("x0", "x1", "x2"), ("a", "b"))
     assert found.labels[:2].tolist() == [1, 0]
-    assert owndata.from_arrays(features, [0, 1] * 10, classes=("0", "1", "2")).label_space.classes == ("0", "1", "2")
+    assert user_tables.from_arrays(features, [0, 1] * 10, classes=("0", "1", "2")).label_space.classes == (
+        "0",
+        "1",
+        "2",
+    )
     for wrong, field in (
         ((features, [0] * 20), "y: "),
         ((features, [0, 1]), "X, y: "),
@@ -307,7 +311,7 @@ def test_arrays_are_accepted_as_in_scikit_learn():
         ((features, [None] * 20), "y: "),
     ):
         with pytest.raises(ConfigurationError, match=f"^{field}"):
-            owndata.from_arrays(*wrong)
+            user_tables.from_arrays(*wrong)
 
 
 def test_the_split_depends_only_on_the_seed(tmp_path):
@@ -331,15 +335,15 @@ def test_a_frame_is_understood_as_a_file_is(tmp_path):
         "row": range(ROWS),
     })  # fmt: skip
     labels = pandas.Series(["yes" if i % 3 else None if i == 0 else "no" for i in range(ROWS)])
-    found = owndata.from_arrays(frame, labels)
+    found = user_tables.from_arrays(frame, labels)
     assert found.names == ("age", "sex=m", "bmi", "bmi missing")
     assert (len(found), found.label_space.classes) == (ROWS - 1, ("no", "yes"))
     assert found.features[9].tolist() == [20 + 70 % 31, 0, 22.5, 1]
     assert "left out 'row': an identifier (--keep row if it is none)" in found.notes
     with pytest.raises(ConfigurationError, match=r"^X: column 'bmi' holds numbers, but 'low' in row 3;"):
-        owndata.from_arrays(frame.assign(bmi=[1.5, 2.5, "low", 3.5] * 10), labels)
+        user_tables.from_arrays(frame.assign(bmi=[1.5, 2.5, "low", 3.5] * 10), labels)
     with pytest.raises(ConfigurationError, match=r"^X: column 'bmi' is empty in 50%"):
-        owndata.from_arrays(frame.assign(bmi=[None, 1.0] * 20), labels)
+        user_tables.from_arrays(frame.assign(bmi=[None, 1.0] * 20), labels)
 
 
 def test_any_file_is_read_or_refused_in_one_sentence(tmp_path):
@@ -359,12 +363,12 @@ def test_any_file_is_read_or_refused_in_one_sentence(tmp_path):
             data[random.randrange(len(data))] = random.randrange(256)
         path.write_bytes(data)
         try:
-            found = owndata.load(path, label="label")
+            found = user_tables.load(path, label="label")
         except ConfigurationError as exc:
             refused.append(str(exc))
             continue
         assert np.isfinite(found.features).all()
-        owndata.diagnostics(found.features, found.names, found.labels)
+        user_tables.diagnostics(found.features, found.names, found.labels)
         understood += 1
     assert understood > 60
     assert len(refused) == 600 - understood
@@ -383,6 +387,6 @@ def test_a_damaged_letter_in_utf_8_is_named_and_not_taken_for_another_encoding(t
     whole = path.read_bytes()
     path.write_bytes(whole.replace("Zürich".encode(), b"Z\xfcrich", 1))
     with pytest.raises(ConfigurationError, match="line 3 has a byte that is not UTF-8"):
-        owndata.load(path, label="label")
+        user_tables.load(path, label="label")
     path.write_bytes(whole.decode().encode("cp1252"))
-    assert "city=Zürich" in owndata.load(path, label="label").names
+    assert "city=Zürich" in user_tables.load(path, label="label").names

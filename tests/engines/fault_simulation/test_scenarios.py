@@ -14,8 +14,7 @@ from engines.fault_simulation.seeded_bugs import BUGS, SHOWN_BY, mate_is_never_o
 
 import p2p_labeldp
 from p2p_labeldp.auditing.invariants import MATE_FAILURE
-from p2p_labeldp.engines.fault_simulation import presets, scenario, scenario_run
-from p2p_labeldp.engines.fault_simulation import search as searching
+from p2p_labeldp.engines.fault_simulation import presets, scenario, scenario_run, search
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
 
@@ -25,7 +24,7 @@ WITHIN = 500  # scenarios in which each bug has to be found
 
 @pytest.fixture(scope="module")
 def hostile():
-    return searching.search(FIRST, "any", SCENARIOS)
+    return search.search(FIRST, "any", SCENARIOS)
 
 
 def test_hundreds_of_scenarios_violate_no_invariant(hostile):
@@ -34,7 +33,7 @@ def test_hundreds_of_scenarios_violate_no_invariant(hostile):
 
 
 def test_scenarios_with_early_endings_violate_no_invariant():
-    assert searching.search(FIRST, "any", SCENARIOS // 2, early_endings=True).failures == []
+    assert search.search(FIRST, "any", SCENARIOS // 2, early_endings=True).failures == []
 
 
 def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
@@ -47,7 +46,7 @@ def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
 @pytest.mark.parametrize("preset", presets.PRESETS)
 @pytest.mark.parametrize("early", [False, True])
 def test_each_preset_violates_no_invariant(preset, early):
-    found = searching.search(1000, preset, 20, early_endings=early)
+    found = search.search(1000, preset, 20, early_endings=early)
     assert found.failures == []
     assert preset != "none" or set(found.outcomes) == {"reported"}
 
@@ -69,7 +68,7 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
     assert hostile.mates_drawn > 1000
     assert hostile.mate_p_value > MATE_FAILURE
     mate_is_never_oneself(monkeypatch)
-    found = searching.search(0, "none", 100)
+    found = search.search(0, "none", 100)
     assert found.failures == []
     assert found.mate_p_value < MATE_FAILURE
     assert found.failed
@@ -77,18 +76,18 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
 
 def test_a_failing_scenario_is_reduced_to_the_faults_it_needs(monkeypatch):
     BUGS["strangers_answered"](monkeypatch)
-    (failure,) = searching.search(288, "any", 1).failures
+    (failure,) = search.search(288, "any", 1).failures
     drawn = scenario.draw(288, "any")
     assert len(drawn.faults) > 1
     assert [type(fault).__name__ for fault in failure.faults] == ["Lie"]
-    assert scenario_run.play(searching.only(drawn, failure.kept)).broken
-    assert not scenario_run.play(searching.only(drawn, [])).broken
+    assert scenario_run.play(search.only(drawn, failure.kept)).broken
+    assert not scenario_run.play(search.only(drawn, [])).broken
 
 
 def test_a_fault_index_outside_the_scenario_is_refused():
     drawn = scenario.draw(11, "any")
     with pytest.raises(ConfigurationError, match="--only"):
-        searching.only(drawn, [len(drawn.faults)])
+        search.only(drawn, [len(drawn.faults)])
 
 
 def test_the_same_seed_gives_the_same_trace_in_any_process_and_another_seed_another():
@@ -107,4 +106,4 @@ def test_the_same_seed_gives_the_same_trace_in_any_process_and_another_seed_anot
 
 def test_a_fault_changes_the_trace():
     drawn = scenario.draw(11, "any")
-    assert scenario_run.play(drawn).trace_hash != scenario_run.play(searching.only(drawn, [])).trace_hash
+    assert scenario_run.play(drawn).trace_hash != scenario_run.play(search.only(drawn, [])).trace_hash

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from p2p_labeldp import events as facts
-from p2p_labeldp.engines.processes import event_pipe as fact_pipe
+from p2p_labeldp import events
+from p2p_labeldp.engines.processes import event_pipe
 from p2p_labeldp.engines.processes.event_pipe import EventPipe, told, write_output
 from p2p_labeldp.events import Answered, Exchanged, Rejected, Tallied
 
@@ -20,12 +20,12 @@ def exchanged(number):
 def writes(monkeypatch):
     """A pipe, and the bytes of each write to it."""
     found = []
-    monkeypatch.setattr(fact_pipe.os, "write", lambda fd, data: found.append((fd, data)))
+    monkeypatch.setattr(event_pipe.os, "write", lambda fd, data: found.append((fd, data)))
     return EventPipe(7), found
 
 
 def lines(*told):
-    return b"".join(facts.encode(fact) + b"\n" for fact in told)
+    return b"".join(events.encode(fact) + b"\n" for fact in told)
 
 
 async def test_an_event_of_a_peer_is_written_at_once(writes):
@@ -48,20 +48,20 @@ async def test_no_write_exceeds_pipe_buf(writes):
     told = [exchanged(i) for i in range(200)]
     for fact in told:
         pipe(fact)
-    pipe(Rejected(peer=1, about="x" * facts.MAX_ABOUT))
+    pipe(Rejected(peer=1, about="x" * events.MAX_ABOUT))
     assert all(len(data) <= select.PIPE_BUF for _, data in found)
     assert 2 < len(found) < 20
-    assert b"".join(data for _, data in found) == lines(*told, Rejected(peer=1, about="x" * facts.MAX_ABOUT))
+    assert b"".join(data for _, data in found) == lines(*told, Rejected(peer=1, about="x" * events.MAX_ABOUT))
 
 
 async def test_events_about_requests_are_written_after_a_moment(monkeypatch):
-    monkeypatch.setattr(fact_pipe, "WAIT_SECONDS", 0.0)
+    monkeypatch.setattr(event_pipe, "WAIT_SECONDS", 0.0)
     read_fd, write_fd = os.pipe()
     pipe = EventPipe(write_fd)
     pipe(exchanged(1))
     ready = []
     while not ready:
-        await fact_pipe.asyncio.sleep(0)
+        await event_pipe.asyncio.sleep(0)
         ready, _, _ = select.select([read_fd], [], [], 0)
     assert os.read(read_fd, select.PIPE_BUF) == lines(exchanged(1))
     os.close(read_fd)
@@ -99,7 +99,7 @@ async def test_pieces_of_several_writers_are_joined_correctly(writes, monkeypatc
     of_writers = []
     for process in (7, 70, 700):
         found.clear()
-        monkeypatch.setattr(fact_pipe.os, "getpid", lambda process=process: process)
+        monkeypatch.setattr(event_pipe.os, "getpid", lambda process=process: process)
         pipe(tallied(30_000, peer=process))
         of_writers.append([data for _, data in found])
     mixed = [piece for pieces in zip(*of_writers, strict=True) for piece in pieces]

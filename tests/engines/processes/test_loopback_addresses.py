@@ -8,7 +8,7 @@ import socket
 import pytest
 from free_ports import free_ports
 
-from p2p_labeldp.engines.processes import loopback_addresses as addresses
+from p2p_labeldp.engines.processes import loopback_addresses
 from p2p_labeldp.engines.processes.loopback_addresses import PEERS_PER_BLOCK, claim
 from p2p_labeldp.errors import ConfigurationError
 
@@ -16,7 +16,7 @@ from p2p_labeldp.errors import ConfigurationError
 @pytest.fixture
 def claimed(monkeypatch):
     """Reserves addresses and releases them at the end, with another port than the rounds of other tests."""
-    monkeypatch.setattr(addresses, "PORT", free_ports(1)[0])
+    monkeypatch.setattr(loopback_addresses, "PORT", free_ports(1)[0])
     with contextlib.ExitStack() as held:
 
         def take(count):
@@ -49,7 +49,7 @@ def test_peers_addresses_are_distinct_loopback_addresses_with_one_port(claimed):
     found = places(block, 5000)
     assert len(set(found)) == 5000
     assert all(ipaddress.ip_address(host).is_loopback for host, _ in found)
-    assert {port for _, port in found} == {addresses.PORT}
+    assert {port for _, port in found} == {loopback_addresses.PORT}
     assert block.claim.getsockname()[0] not in {host for host, _ in found}
 
 

@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from p2p_labeldp.engines.processes import machine_limits as limits
+from p2p_labeldp.engines.processes import machine_limits
 
 MEMINFO = "MemTotal:       24684084 kB\nMemFree:        1 kB\nMemAvailable:   8000000 kB\n"
 GB = 10**9
@@ -24,24 +24,24 @@ def machine(tmp_path):
     put("proc/sys/kernel/threads-max", "192730\n")
     put("proc/loadavg", "1.00 1.00 1.00 3/768 4711\n")
     put("proc/self/cgroup", "")
-    return SimpleNamespace(put=put, read=lambda: limits.read(tmp_path))
+    return SimpleNamespace(put=put, read=lambda: machine_limits.read(tmp_path))
 
 
 def test_without_control_groups_the_computer_sets_the_limits(machine, monkeypatch):
-    monkeypatch.setattr(limits.os, "geteuid", lambda: 0)
+    monkeypatch.setattr(machine_limits.os, "geteuid", lambda: 0)
     found = machine.read()
     assert (found.memory, found.memory_of) == (8000000 * 1024, "machine")
     assert (found.processes, found.processes_of) == (32768 - 768, "machine")
 
 
 def test_the_process_limit_of_a_user_does_not_apply_to_root(machine, monkeypatch):
-    monkeypatch.setattr(limits.resource, "getrlimit", lambda _: (1000, 5000))
-    monkeypatch.setattr(limits.os, "geteuid", lambda: 1000)
-    monkeypatch.setattr(limits.os, "getuid", lambda: 1000)
+    monkeypatch.setattr(machine_limits.resource, "getrlimit", lambda _: (1000, 5000))
+    monkeypatch.setattr(machine_limits.os, "geteuid", lambda: 1000)
+    monkeypatch.setattr(machine_limits.os, "getuid", lambda: 1000)
     machine.put("proc/12/status", "Uid:\t1000\t1000\t1000\t1000\nThreads:\t3\n")
     machine.put("proc/13/status", "Uid:\t1001\t1001\t1001\t1001\nThreads:\t5\n")
     assert machine.read().processes == 1000 - 3
-    monkeypatch.setattr(limits.os, "geteuid", lambda: 0)
+    monkeypatch.setattr(machine_limits.os, "geteuid", lambda: 0)
     assert machine.read().processes == 32768 - 768
 
 
@@ -105,13 +105,13 @@ def test_an_exceeded_limit_leaves_zero(machine):
 
 
 def test_unreadable_limits_are_none(tmp_path):
-    found = limits.read(tmp_path)
+    found = machine_limits.read(tmp_path)
     assert found.memory is None
     assert found.processes_of in ("unknown", "machine")
 
 
 def test_the_limits_of_this_computer_can_be_read():
-    found = limits.read()
+    found = machine_limits.read()
     assert found.memory is None or found.memory > 0
     assert found.descriptors > 0
     assert found.addresses > 1000

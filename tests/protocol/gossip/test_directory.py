@@ -7,8 +7,7 @@ from altering import altered
 from protocol.little_round import DEADLINES, OPENED, keys, open_round, record
 
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
-from p2p_labeldp.protocol.gossip import directory as module
-from p2p_labeldp.protocol.gossip import record_set as gossip
+from p2p_labeldp.protocol.gossip import directory, record_set
 from p2p_labeldp.protocol.gossip.directory import (
     CONTACTS_PER_CLUSTER,
     FAR,
@@ -79,8 +78,8 @@ def test_a_record_is_verified_before_it_is_decoded(monkeypatch):
     def never(*_):
         raise AssertionError("decoded before it was verified")
 
-    monkeypatch.setattr(gossip, "decode_payload", never)
-    gossip.open_entry.cache_clear()
+    monkeypatch.setattr(record_set, "decode_payload", never)
+    record_set.open_entry.cache_clear()
     terms = {"keys": keys(1), "round_id": OPENED.round_id, "expires_by": 40.0, "now": 0.0}
     with pytest.raises(AuthenticationFailed):
         open_record(bad_signature(record(2)), **terms)
@@ -152,7 +151,7 @@ def test_contacts_per_cluster_are_limited_and_the_nearest_and_latest_stay():
 
 
 def test_the_number_of_clusters_with_contacts_is_limited(monkeypatch):
-    monkeypatch.setattr(module, "MAX_CONTACT_CLUSTERS", 3)
+    monkeypatch.setattr(directory, "MAX_CONTACT_CLUSTERS", 3)
     found = make(clusters=9)
     for cluster in (1, 2, 3, 4):
         meet(found, (10 + cluster,), cluster=cluster)

@@ -3,8 +3,7 @@
 import pytest
 from protocol.little_round import Hand, address, keys, peer, record
 
-from p2p_labeldp.protocol.gossip import dissemination
-from p2p_labeldp.protocol.gossip import other_clusters as strangers
+from p2p_labeldp.protocol.gossip import dissemination, other_clusters
 from p2p_labeldp.protocol.gossip.dissemination import FEW_MATES, HUB_VISITS, JITTER
 from p2p_labeldp.protocol.messages import Contact, Digest, Offer, Place, Topic
 
@@ -76,7 +75,7 @@ def test_a_named_peer_that_is_a_known_member_by_now_is_not_asked_as_another_clus
         def first(self, **_):
             return self._leads.pop(0) if self._leads else None
 
-        monkeypatch.setattr(strangers.OtherClusters, "_lead", first)
+        monkeypatch.setattr(other_clusters.OtherClusters, "_lead", first)
     monkeypatch.setattr(dissemination, "FOLLOW_UPS", 1)
 
     def reply(number):

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError
-from p2p_labeldp.protocol.gossip import record_set as gossip
+from p2p_labeldp.protocol.gossip import record_set
 from p2p_labeldp.protocol.gossip.record_set import (
     MAX_OLDER,
     Entry,
@@ -154,7 +154,7 @@ def test_an_invalid_record_never_removes_one_of_another_signer(monkeypatch):
     for signer in range(200):
         merged([entry(signer), entry(signer, 1), entry(signer, 1, 1)], into=found)
     assert found.get(good.signer) == good
-    monkeypatch.setattr(gossip, "short_id", lambda _: b"the same")  # as if somebody had found a collision
+    monkeypatch.setattr(record_set, "short_id", lambda _: b"the same")  # as if somebody had found a collision
     found = GossipSet()
     for one in (entry("good"), entry("hostile")):
         found.add(one)
@@ -210,7 +210,7 @@ def test_two_names_have_different_salted_ids_for_almost_every_salt(one, other):
 
 def test_a_record_that_hides_another_one_for_one_salt_does_not_for_the_next_salt(monkeypatch):
     names = {entry("honest").envelope: b"abc" + bytes(13), entry("hostile").envelope: b"abc" + b"\1" * 13}
-    monkeypatch.setattr(gossip, "short_id", names.__getitem__)
+    monkeypatch.setattr(record_set, "short_id", names.__getitem__)
     honest, hostile = entry("honest"), entry("hostile")
     both, poor = GossipSet(), GossipSet()
     both.add(honest)
@@ -281,7 +281,7 @@ def test_a_set_with_one_of_two_contradictory_records_gets_the_other_one():
 
 
 def test_the_number_of_proofs_is_limited(monkeypatch):
-    monkeypatch.setattr(gossip, "MAX_PROOFS", 3)
+    monkeypatch.setattr(record_set, "MAX_PROOFS", 3)
     found = merged([entry(s, 0, v) for s in range(9) for v in (0, 1)])
     assert says(found) == {}
     assert len(found._contradicted) == 6
@@ -355,9 +355,9 @@ def test_only_a_small_set_is_sent_with_its_digest():
     assert large.if_small(of=100) == ()
 
 
-@pytest.mark.parametrize("count", [0, 1, 7, gossip.MANY_IDS, gossip.MANY_IDS + 1])
+@pytest.mark.parametrize("count", [0, 1, 7, record_set.MANY_IDS, record_set.MANY_IDS + 1])
 def test_salted_ids_are_split_correctly_for_any_number(count):
     ids = [i.to_bytes(3, "big") for i in range(count)]
-    assert list(gossip.split_ids(b"".join(ids))) == ids
+    assert list(record_set.split_ids(b"".join(ids))) == ids
     with pytest.raises(MalformedMessage):
-        gossip.split_ids(b"".join(ids) + b"x")
+        record_set.split_ids(b"".join(ids) + b"x")

@@ -18,8 +18,7 @@ from protocol.little_round import (
 
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol.gossip.record_set import salted_id, short_id
-from p2p_labeldp.protocol.learner import peer_discovery as gathering
-from p2p_labeldp.protocol.learner import peer_records as census
+from p2p_labeldp.protocol.learner import peer_discovery, peer_records
 from p2p_labeldp.protocol.learner.peer_discovery import ASKED_A_CLUSTER
 from p2p_labeldp.protocol.messages import Digest, Done, GetManifest, GetRoster, Offer, Push, Refusal, RosterReply, Topic
 
@@ -39,7 +38,7 @@ def test_learner_requests_records_from_peers_that_requested_the_manifest():
 
 def test_the_learner_asks_more_peers_until_it_has_a_record_of_every_cluster(monkeypatch):
     """With a few requests per period, it would find the last of a hundred clusters too late."""
-    monkeypatch.setattr(gathering, "FIRST_CONTACTS_A_TICK", 1)
+    monkeypatch.setattr(peer_discovery, "FIRST_CONTACTS_A_TICK", 1)
     hand = Hand(collector())
     hand.start()
     many = ASKED_A_CLUSTER * OPENED.clustering.count
@@ -63,7 +62,7 @@ def test_the_learner_asks_more_peers_until_it_has_a_record_of_every_cluster(monk
 @pytest.mark.parametrize("hub", [3, 5])
 def test_before_the_deadline_the_learner_asks_a_hub_and_another_member(hub, monkeypatch):
     """So a malicious hub cannot keep members out of the roster."""
-    monkeypatch.setattr(gathering, "meeting_point", lambda *_: keys(hub).peer_id)
+    monkeypatch.setattr(peer_discovery, "meeting_point", lambda *_: keys(hub).peer_id)
     others = set()
     for seed in range(10):
         hand = Hand(collector())
@@ -135,7 +134,7 @@ def test_joining_ends_when_every_peer_has_sent_its_record_and_rosters_come_with_
 
 
 def test_joining_does_not_end_early_if_the_records_do_not_fit_a_message(monkeypatch):
-    monkeypatch.setattr(gathering, "MAX_EARLY_MEMBERS", len(MEMBERS) - 1)
+    monkeypatch.setattr(peer_discovery, "MAX_EARLY_MEMBERS", len(MEMBERS) - 1)
     opened = open_round(quorum=len(MEMBERS))
     hand = Hand(collector(opened=opened))
     hand.start()
@@ -181,7 +180,7 @@ def test_a_peer_in_two_clusters_is_in_neither_roster_and_both_come_with_the_proo
 
 
 def test_peers_beyond_the_limit_on_proofs_are_excluded_too(monkeypatch):
-    monkeypatch.setattr(census, "MAX_PROOFS", 2)
+    monkeypatch.setattr(peer_records, "MAX_PROOFS", 2)
     hand = rostered(*(record(i, port=7001) for i in (1, 2, 3)), record(6), record(7))
     assert hand.machine.rosters[0].members == ids((4, 5, 6, 7))
     reply = hand.receive(GetRoster(OPENED.round_id, 0), keys(4).peer_id, 17.0)

@@ -10,8 +10,7 @@ from reports.runs import IDS, PRIVATE, changed, cluster, facts, kept, view
 from scipy.stats import binomtest
 
 from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
-from p2p_labeldp.reports import explanations as words
-from p2p_labeldp.reports import result_warnings as cautions
+from p2p_labeldp.reports import explanations, result_warnings
 from p2p_labeldp.reports.html import figures, page
 from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.plots import Band
@@ -101,11 +100,11 @@ def test_headings_never_skip_a_level():
 
 
 def test_a_run_without_problems_has_no_warning():
-    assert cautions.due(PRIVATE) == []
+    assert result_warnings.due(PRIVATE) == []
     assert 'class="warning"' not in rendered(kept())
 
 
-SMALL = cautions.SMALL_CLUSTER
+SMALL = result_warnings.SMALL_CLUSTER
 DUE = {
     "study": ({"seed": 7}, {"seed": None}),
     "delta": (
@@ -137,8 +136,8 @@ DUE = {
 def test_each_warning_appears_exactly_under_its_condition(code):
     due, not_due = DUE[code]
     codes = {"large-local": ["coalitions", "large-local"]}.get(code, [code])
-    assert [one.code for one in cautions.due(changed(**due))] == codes
-    assert cautions.due(changed(**not_due)) == []
+    assert [one.code for one in result_warnings.due(changed(**due))] == codes
+    assert result_warnings.due(changed(**not_due)) == []
     assert f'data-code="{code}"' in rendered(kept(changed(**due)))
     assert f'data-code="{code}"' not in rendered(kept(changed(**not_due)))
 
@@ -225,12 +224,12 @@ def test_the_interval_is_the_exact_binomial_one():
 def test_the_explained_bound_is_at_least_what_randomized_response_reaches():
     # A test that says "yes" if the flipped label is 1 has f false positives and 1 - f true positives.
     epsilon, f = math.log(4), 0.2
-    assert words.right_alarms(epsilon, 0.0, f) == pytest.approx(1 - f)
-    assert words.right_alarms(0.99 * epsilon, 0.0, f) < 1 - f
-    assert words.right_alarms(0.0, 0.0, 0.05) == pytest.approx(0.05)
-    assert words.right_alarms(math.inf, 0.0, 0.05) == 1.0
-    assert "at most 14 times in 100" in words.promise(view("learner", 1.0, 1 / 625))  # 5 e + .16 = 13.75
-    assert words.one_in(1 / 625) == "1\N{NO-BREAK SPACE}in\N{NO-BREAK SPACE}625"
+    assert explanations.right_alarms(epsilon, 0.0, f) == pytest.approx(1 - f)
+    assert explanations.right_alarms(0.99 * epsilon, 0.0, f) < 1 - f
+    assert explanations.right_alarms(0.0, 0.0, 0.05) == pytest.approx(0.05)
+    assert explanations.right_alarms(math.inf, 0.0, 0.05) == 1.0
+    assert "at most 14 times in 100" in explanations.promise(view("learner", 1.0, 1 / 625))  # 5 e + .16 = 13.75
+    assert explanations.one_in(1 / 625) == "1\N{NO-BREAK SPACE}in\N{NO-BREAK SPACE}625"
 
 
 def test_a_run_with_more_than_two_classes_has_all_figures_and_mentions_the_upper_bound():

@@ -7,7 +7,7 @@ import msgspec
 import pytest
 from rich.console import Console
 
-from p2p_labeldp.reports.terminal import result_table as table
+from p2p_labeldp.reports.terminal import result_table
 from p2p_labeldp.results.result import Accuracy, ClusterResult, Result, ViewResult
 
 RESULT = Result(
@@ -37,7 +37,7 @@ RESULT = Result(
 
 def shown(result):
     file = io.StringIO()
-    table.show(result, title="[run] of it", file=file)
+    result_table.show(result, title="[run] of it", file=file)
     return file.getvalue()
 
 
@@ -72,8 +72,8 @@ def test_a_deployment_has_neither_a_seed_warning_nor_baselines():
     assert "study" not in shown(deployed)
     assert "messages" not in shown(deployed)
     assert "accuracy  private 0.900\n" in shown(deployed)
-    assert table.HELD_OUT in shown(deployed)
-    assert table.HELD_OUT not in shown(RESULT)
+    assert result_table.HELD_OUT in shown(deployed)
+    assert result_table.HELD_OUT not in shown(RESULT)
 
 
 def test_an_infinite_epsilon_is_explained():
@@ -89,7 +89,7 @@ def test_an_infinite_epsilon_is_explained():
 def test_both_epsilons_have_the_same_style():
     file = io.StringIO()
     console = Console(file=file, force_terminal=True, color_system="truecolor", highlight=False, width=100)
-    console.print(table.render(RESULT, title="x"))
+    console.print(result_table.render(RESULT, title="x"))
     rows = [line for line in file.getvalue().splitlines() if "1.60e-3" in line or "local epsilon" in line]
     rows = [row for row in rows if "learner" not in row]
     assert len(rows) == 2
@@ -101,18 +101,18 @@ def test_both_epsilons_have_the_same_style():
     ("value", "text"), [(1.0, "1.000"), (1.0000001, "1.001"), (0.0, "0.000"), (math.inf, "inf"), (709.12345, "709.124")]
 )
 def test_epsilons_are_rounded_up(value, text):
-    assert table.places_up(value) == text
+    assert result_table.places_up(value) == text
 
 
 @pytest.mark.parametrize(
     ("value", "text"), [(1 / 81, "1.24e-2"), (0.0016, "1.60e-3"), (0.25, "2.50e-1"), (1e-12, "1.00e-12")]
 )
 def test_deltas_are_rounded_up(value, text):
-    assert table.digits_up(value) == text
+    assert result_table.digits_up(value) == text
 
 
 def test_many_clusters_are_cut_so_that_the_verdict_stays_on_the_screen():
-    many = [msgspec.structs.replace(RESULT.clusters[0], id=i) for i in range(table.MOST_CLUSTERS + 5)]
+    many = [msgspec.structs.replace(RESULT.clusters[0], id=i) for i in range(result_table.MOST_CLUSTERS + 5)]
     text = shown(msgspec.structs.replace(RESULT, clusters=many))
-    assert text.count("0.051912") == table.MOST_CLUSTERS
+    assert text.count("0.051912") == result_table.MOST_CLUSTERS
     assert "and 5 more clusters" in text

@@ -14,7 +14,7 @@ from p2p_labeldp.events import Accepted, Listed
 from p2p_labeldp.experiment.running import Run, _Shareable, keep, versions
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
-from p2p_labeldp.results import round_guarantees as promise
+from p2p_labeldp.results import round_guarantees
 from p2p_labeldp.results.result import Accuracy, Noisy, Result, count_outcomes
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import Basis, Engine, content
@@ -56,12 +56,12 @@ def kept_of(scene, engine):
         features=np.array([report.features for report in found.reports]).reshape(len(found.reports), 2),
         labels=np.array([report.label for report in found.reports], dtype=np.int64),
     )
-    clusters = promise.of_clusters(found.rosters, CONFIG, 2)
+    clusters = round_guarantees.of_clusters(found.rosters, CONFIG, 2)
     result = Result(
         peers=members if engine is Engine.DEPLOYMENT else len(scene.study),
         outcomes=outcomes,
         clusters=clusters,
-        views=promise.of_views(found.rosters, clusters, CONFIG, 2),
+        views=round_guarantees.of_views(found.rosters, clusters, CONFIG, 2),
         accuracy=Accuracy(private=0.5, non_private=None, majority=None),
         seconds={"total": 1.0},
         messages=scene.network.messages,

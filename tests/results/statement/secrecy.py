@@ -2,7 +2,7 @@
 
 import json
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.events import SHORT_ID, Accepted, Exchanged, Listed, Opened, Rejected, Signed, Traffic
 from p2p_labeldp.results.statement.evidence_checks import from_file
 
@@ -22,7 +22,7 @@ def told(directory, ids, classes):
     files = {path.name: path.read_bytes() for path in directory.iterdir()}
     assert set(files) == {*NAMELESS, "evidence.json", "facts.jsonl"}
     for line in files["facts.jsonl"].splitlines():
-        fact = facts.decode(line)
+        fact = events.decode(line)
         named = [one for one in ids if one[:SHORT_ID].encode() in line]
         if not isinstance(fact, OF_THE_LEARNER) or len(named) > 1:
             found.append(f"facts.jsonl: {type(fact).__name__}")

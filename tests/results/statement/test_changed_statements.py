@@ -12,9 +12,8 @@ from results.statement.verdicts import OTHER, refused, why_not
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import round_guarantees as promise
-from p2p_labeldp.results.statement import Engine, Status, content, verify
-from p2p_labeldp.results.statement import recalculation as accountant
+from p2p_labeldp.results import round_guarantees
+from p2p_labeldp.results.statement import Engine, Status, content, recalculation, verify
 
 
 def leaves(value, path=()):
@@ -176,13 +175,13 @@ def test_an_epsilon_above_the_target_fails():
         }
     )
     terms = stated.terms()
-    [found] = promise.of_clusters([CollectedRoster(0, 10, 0.1, 0.01, 10)], terms, 2)
+    [found] = round_guarantees.of_clusters([CollectedRoster(0, 10, 0.1, 0.01, 10)], terms, 2)
     cluster = msgspec.structs.replace(stated.clusters[0], epsilon=found.epsilon, local_epsilon=found.local_epsilon)
     honest = msgspec.structs.replace(stated, clusters=[cluster])
-    texts = {check.name: check.text for check in accountant.checks(honest) if check.status is Status.FAILED}
+    texts = {check.name: check.text for check in recalculation.checks(honest) if check.status is Status.FAILED}
     assert "above the target 0.5" in texts["epsilons"]
     enough = msgspec.structs.replace(honest, mechanism=config.Mechanism(flip_probability=0.1))
-    assert "epsilons" not in {check.name for check in accountant.checks(enough) if check.status is Status.FAILED}
+    assert "epsilons" not in {check.name for check in recalculation.checks(enough) if check.status is Status.FAILED}
 
 
 # --- signer ---------------------------------------------------------------------------------------------------------

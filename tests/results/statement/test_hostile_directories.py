@@ -15,8 +15,7 @@ from p2p_labeldp.config import Mechanism
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results.round_guarantees import of_clusters, of_views
-from p2p_labeldp.results.statement import Engine, Status, content, verify
-from p2p_labeldp.results.statement import untrusted_files as reading
+from p2p_labeldp.results.statement import Engine, Status, content, untrusted_files, verify
 
 
 @pytest.fixture(scope="module")
@@ -68,9 +67,9 @@ def test_a_huge_sparse_file_is_refused(one, name):
 
 
 def test_an_endless_line_is_split(tmp_path):
-    (tmp_path / "long").write_bytes(b"a\n" + b"b" * (reading.MAX_LINE_BYTES + 1))
-    with reading.opened(tmp_path / "long") as file:
-        assert [len(line) for line in reading.lines_of(file)] == [2, reading.MAX_LINE_BYTES, 1]
+    (tmp_path / "long").write_bytes(b"a\n" + b"b" * (untrusted_files.MAX_LINE_BYTES + 1))
+    with untrusted_files.opened(tmp_path / "long") as file:
+        assert [len(line) for line in untrusted_files.lines_of(file)] == [2, untrusted_files.MAX_LINE_BYTES, 1]
 
 
 def test_a_deeply_nested_configuration_fails(one):

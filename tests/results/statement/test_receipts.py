@@ -11,20 +11,18 @@ from results.statement.rounds import receipt_of, sign, write
 from results.statement.verdicts import OTHER, statuses, why_not
 
 from p2p_labeldp.events import Accepted, Listed
-from p2p_labeldp.results import round_guarantees as promise
-from p2p_labeldp.results.statement import Engine, Status, content, verify
-from p2p_labeldp.results.statement import evidence_checks as signed
-from p2p_labeldp.results.statement import recalculation as accountant
+from p2p_labeldp.results import round_guarantees
+from p2p_labeldp.results.statement import Engine, Status, content, evidence_checks, recalculation, verify
 
 # --- receipts ------------------------------------------------------------------------------------------------------
 
 
 def swap(directory, receipts, keys):
     """Replaces the receipts and has the learner sign a matching statement."""
-    evidence = signed.from_file((directory / "evidence.json").read_bytes())
+    evidence = evidence_checks.from_file((directory / "evidence.json").read_bytes())
     receipts = receipts(list(evidence.receipts))
     made = msgspec.structs.replace(evidence, receipts=tuple(receipts))
-    (directory / "evidence.json").write_text(signed.to_file(made))
+    (directory / "evidence.json").write_text(evidence_checks.to_file(made))
     stated = content.from_file((directory / "guarantee.json").read_bytes()).statement
     digests = sorted(sha256(receipt).hexdigest() for _, receipt in receipts)
     sign(msgspec.structs.replace(stated, receipts=digests), directory, keys)
@@ -45,7 +43,7 @@ def test_each_receipt_is_checked(kept, another, tmp_path):
     scene, run, untouched = kept[Engine.PROCESSES]
     keys = scene.collector._keys
     mates = [fact.peer for fact in run.facts if isinstance(fact, Listed)][:2]
-    elsewhere = signed.from_file((another[1] / "evidence.json").read_bytes()).receipts
+    elsewhere = evidence_checks.from_file((another[1] / "evidence.json").read_bytes()).receipts
     cases = {
         "": lambda own: own,
         "belongs to another round": lambda own: [(own[0][0], dict(elsewhere)[own[0][0]]), *own[1:]],
@@ -68,7 +66,7 @@ def test_a_receipt_of_another_roster_fails(kept, tmp_path):
     rosters = [roster.digest for roster in scene.collector.rosters.values()]
 
     def moved(own):
-        _, receipt = signed.reports.open_receipt(own[0][1], keys=OTHER)
+        _, receipt = evidence_checks.reports.open_receipt(own[0][1], keys=OTHER)
         other = next(digest for digest in rosters if digest != receipt.roster)
         payload = msgspec.msgpack.encode(msgspec.structs.replace(receipt, roster=other))
         return [(own[0][0], scene.collector._keys.sign("receipt", payload)), *own[1:]]
@@ -101,8 +99,8 @@ def test_a_false_size_fails_with_rosters_and_is_not_checked_without(one):
     own = receipt_of(scene, directory, 0)
     honest = content.from_file((directory / "guarantee.json").read_bytes()).statement
     terms, classes = honest.terms(), honest.num_classes
-    rosters = [accountant._roster(msgspec.structs.replace(cluster, size=200), terms) for cluster in honest.clusters]
-    found = promise.of_clusters(rosters, terms, classes)
+    rosters = [recalculation._roster(msgspec.structs.replace(cluster, size=200), terms) for cluster in honest.clusters]
+    found = round_guarantees.of_clusters(rosters, terms, classes)
     clusters = [
         msgspec.structs.replace(
             cluster,
@@ -114,7 +112,7 @@ def test_a_false_size_fails_with_rosters_and_is_not_checked_without(one):
         )
         for cluster, roster, new in zip(honest.clusters, rosters, found, strict=True)
     ]
-    views = promise.of_views(rosters, found, terms, classes)
+    views = round_guarantees.of_views(rosters, found, terms, classes)
     sign(msgspec.structs.replace(honest, clusters=clusters, views=views), directory, scene.collector._keys)
     assert {"sizes", "rosters"} <= why_not(directory, receipt=own)
     alone = verify(directory / "guarantee.json", receipt=own)

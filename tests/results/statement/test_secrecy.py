@@ -7,7 +7,7 @@ import pytest
 from results.statement.rounds import play, write
 from results.statement.secrecy import told
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.cli import main
 from p2p_labeldp.events import Accepted, Flipped
 from p2p_labeldp.results.statement import Engine
@@ -62,13 +62,13 @@ def test_the_search_finds_a_label_request_if_there_is_one(round_of_peers, direct
         return found
 
     for fact in scene.network.facts:
-        if isinstance(fact, facts.Asked | facts.Answered):
-            assert leaking("facts.jsonl", facts.encode(fact).decode() + "\n")
+        if isinstance(fact, events.Asked | events.Answered):
+            assert leaking("facts.jsonl", events.encode(fact).decode() + "\n")
             break
-    exchange = next(one for one in scene.network.facts if isinstance(one, facts.Exchanged) and one.peer != "learner")
-    assert "facts.jsonl: an exchange of peers" in leaking("facts.jsonl", facts.encode(exchange).decode() + "\n")
-    refusal = facts.Rejected(peer=names[0], about=f"Ask of {names[1][:16]}: too_late")
-    assert leaking("facts.jsonl", facts.encode(refusal).decode() + "\n") == ["facts.jsonl: Rejected"]
+    exchange = next(one for one in scene.network.facts if isinstance(one, events.Exchanged) and one.peer != "learner")
+    assert "facts.jsonl: an exchange of peers" in leaking("facts.jsonl", events.encode(exchange).decode() + "\n")
+    refusal = events.Rejected(peer=names[0], about=f"Ask of {names[1][:16]}: too_late")
+    assert leaking("facts.jsonl", events.encode(refusal).decode() + "\n") == ["facts.jsonl: Rejected"]
     assert leaking("report.html", f"<p>{names[3][:16]}</p>") == ["report.html: a peer"]
     assert leaking("noisy.csv", "1.0,0,malignant\n") == ["noisy.csv: a label"]
     assert leaking("result.json", json.dumps({"peer": names[2]})) == ["result.json: a peer"]

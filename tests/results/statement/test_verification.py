@@ -8,7 +8,7 @@ import pytest
 from results.statement.rounds import play, sign, write
 from results.statement.verdicts import FILES, refused, statuses, why_not
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended, Listed, Signed
 from p2p_labeldp.results.run_directory import claimed
@@ -78,8 +78,8 @@ def test_the_file_has_no_peer_names_and_no_digest_of_the_reports(one):
 def edit(directory, change):
     """Changes the events and their digest, and has the learner sign the statement."""
     path = directory / "facts.jsonl"
-    told = change([facts.decode(line) for line in path.read_bytes().splitlines()])
-    path.write_bytes(b"".join(facts.encode(fact) + b"\n" for fact in told))
+    told = change([events.decode(line) for line in path.read_bytes().splitlines()])
+    path.write_bytes(b"".join(events.encode(fact) + b"\n" for fact in told))
 
 
 def first(told, kind):
@@ -132,7 +132,7 @@ def test_changed_events_fail_with_and_without_a_changed_digest(one, name):
 
 def test_false_outcomes_fail(kept, tmp_path):
     directory = shutil.copytree(kept[Engine.PROCESSES][2], tmp_path / "one")
-    edit(directory, lambda told: replaced(told, Ended, outcome=facts.Outcome.FAILED))
+    edit(directory, lambda told: replaced(told, Ended, outcome=events.Outcome.FAILED))
     assert why_not(directory) == {"facts", "outcomes"}
 
 

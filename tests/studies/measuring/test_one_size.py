@@ -6,8 +6,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp import config
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import coalition, shuffle
+from p2p_labeldp.accounting import cluster, coalition, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.engines import population
@@ -28,7 +27,7 @@ FIXED = "mechanism.flip_probability=0.1"
 def test_the_upper_bounds_are_those_of_the_accountant():
     row = measure(asked(FIXED, accuracy=False), 20)
     assert (row.cluster_size, row.flip_probability, row.delta) == (20, 0.1, 1 / 400)
-    assert row.epsilon == resampling.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
+    assert row.epsilon == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
     assert row.shuffle_epsilon == shuffle.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
     assert row.local_epsilon == pytest.approx(math.log(9))
     assert row.paper_epsilon == pytest.approx(2**-0.5)

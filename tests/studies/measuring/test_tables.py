@@ -5,8 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from p2p_labeldp.accounting import cluster as resampling
-from p2p_labeldp.accounting import coalition
+from p2p_labeldp.accounting import cluster, coalition
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.auditing.lower_bound import Tally, lower_bound
 
@@ -39,7 +38,7 @@ def test_epsilon_falls_with_the_cluster_size_and_equals_the_current_value():
         assert falling == sorted(falling, reverse=True)
     for row in table:
         if row["cluster_size"] <= 316:
-            found = resampling.epsilon(
+            found = cluster.epsilon(
                 cluster_size=int(row["cluster_size"]), flip_probability=row["flip_probability"], delta=row["delta"]
             )
             assert row["epsilon"] == pytest.approx(found, rel=1e-6)

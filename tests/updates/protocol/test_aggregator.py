@@ -4,7 +4,7 @@ import hashlib
 
 import numpy as np
 import pytest
-from protocol.little_run import (
+from updates.protocol.little_run import (
     LEARNER,
     MANIFEST,
     SEED,
@@ -26,7 +26,7 @@ from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Averaged, Rejected
 from p2p_labeldp.protocol.messages import Contribute, Done, GetManifest, GetRound, ManifestReply, Refusal, RoundReply
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed
-from p2p_labeldp.updates.protocol import aggregator as averaging
+from p2p_labeldp.updates.protocol import aggregator
 from p2p_labeldp.updates.protocol import manifest as federation
 from p2p_labeldp.updates.protocol.aggregator import TRANSITIONS, AggregatorState
 
@@ -236,14 +236,14 @@ def test_a_peer_that_never_answers_costs_one_deadline():
             self._average_round(now)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("protocol.little_run.Aggregator", Patient)
+        patch.setattr("updates.protocol.little_run.Aggregator", Patient)
         assert seconds([contributor(i) for i in range(3)])[-1] == 60.0
 
 
 def test_a_peer_that_asks_and_never_answers_costs_two_deadlines():
     def waits(most):
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(averaging, "MAX_MISSES", most)
+            patch.setattr(aggregator, "MAX_MISSES", most)
             learner, now, waited = started(), 0.0, 0
             while not learner.complete:
                 number = learner.number
@@ -255,7 +255,7 @@ def test_a_peer_that_asks_and_never_answers_costs_two_deadlines():
                     learner.wake(now)
             return waited
 
-    assert waits(averaging.MAX_MISSES) == 2
+    assert waits(aggregator.MAX_MISSES) == 2
     assert waits(100) == MANIFEST.rounds  # a learner with more patience
 
 

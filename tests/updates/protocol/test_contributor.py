@@ -5,7 +5,7 @@ import itertools
 import msgspec
 import numpy as np
 import pytest
-from protocol.little_run import (
+from updates.protocol.little_run import (
     LEARNER,
     MANIFEST,
     SEED,

@@ -17,13 +17,13 @@ from functools import partial
 from pathlib import Path
 
 import pytest
+from engines.processes.test_launcher import processes_of, started, wait_for
 from free_ports import free_ports
+from network.http.wire import ADA, BEN, Place, ask, client, clock, listening, parsed, request, send
+from network.test_peers import REPORTED, SKEW, play
 from protocol.lives import LEARNER, Lives
 from protocol.scenes import Scene
 
-from network.over_http.wire import ADA, BEN, Place, ask, client, clock, listening, parsed, request, send
-from network.test_peers import REPORTED, SKEW, play
-from network.test_processes import processes_of, started, wait_for
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Outcome, Reason

@@ -7,7 +7,7 @@ import os
 import pytest
 from free_ports import free_ports
 
-from network.over_http.wire import ADA, BEN, EVE, Place, ask, client, clock, listening, parsed, request
+from network.http.wire import ADA, BEN, EVE, Place, ask, client, clock, listening, parsed, request
 from p2p_labeldp.errors import (
     AuthenticationFailed,
     ConfigurationError,

@@ -17,8 +17,7 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp.network import event_loop as loops
-from p2p_labeldp.network import learner
+from p2p_labeldp.network import event_loop, learner
 
 SABOTAGES = {}
 
@@ -120,7 +119,7 @@ def main():
     started = importlib.import_module(f"p2p_labeldp.{module}")
     tap = Tap(Path(directory))
     SABOTAGES[name]()
-    loops.busy = asyncio.new_event_loop  # uvloop makes its system calls in C, unrecorded
+    event_loop.busy = asyncio.new_event_loop  # uvloop makes its system calls in C, unrecorded
     if module.endswith("zygote"):
         warm_up = started.warm_up
         started.warm_up = lambda: (warm_up(), tap.install())  # the warm-up before the forks is not part of the round

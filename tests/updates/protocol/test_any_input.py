@@ -5,18 +5,16 @@ import numpy as np
 import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import rule, run_state_machine_as_test
-
-from p2p_labeldp.events import Averaged, Contributed, Ended, Rejected
-from p2p_labeldp.protocol.messages import Contribute, Done, GetManifest, GetRound, ManifestReply, Refusal, RoundReply
-from p2p_labeldp.protocol.stored_events import Checkpoint, ContributedAs
-from p2p_labeldp.updates.protocol import aggregator as averaging
-from p2p_labeldp.updates.protocol import contributor as rounds
-from p2p_labeldp.updates.protocol import manifest as federation
-from protocol import little_run as little
 from protocol.any_input import MESSAGE_SENDERS, AnyInput, careless
 from protocol.little_round import LEARNER, keys
 from protocol.test_any_input import SETTINGS
 from protocol.test_wire import ANY
+from updates.protocol import little_run as little
+
+from p2p_labeldp.events import Averaged, Contributed, Ended, Rejected
+from p2p_labeldp.protocol.messages import Contribute, Done, GetManifest, GetRound, ManifestReply, Refusal, RoundReply
+from p2p_labeldp.protocol.stored_events import Checkpoint, ContributedAs
+from p2p_labeldp.updates.protocol import aggregator, contributor, manifest
 
 OFTEN = little.manifest(sampling_rate=0.9999)
 RUN = little.opened()[1]
@@ -49,7 +47,7 @@ class ContributorUnderAnyInput(AnyInput):
             opened = self.machine.opened
             number = min(self.rounds // 2, LAST)
             parameters = np.full(3, float(number))
-            return RoundReply(federation.sign_round(number, parameters, run_id=opened.run_id, keys=LEARNER), False)
+            return RoundReply(manifest.sign_round(number, parameters, run_id=opened.run_id, keys=LEARNER), False)
         return Done()
 
     def all_are_answered(self, send_ids):
@@ -106,7 +104,7 @@ class AveragerUnderAnyInput(AnyInput):
         known = st.sampled_from([round_id, round_id, bytes(32)]) if round_id else st.just(bytes(32))
 
         def made(ordinal, update, of, sealed_for):
-            box = federation.seal_contribution(
+            box = manifest.seal_contribution(
                 update,
                 ordinal=ordinal,
                 dimension=3,
@@ -130,7 +128,7 @@ class AveragerUnderAnyInput(AnyInput):
         self.visited.add(self.machine.state)
         checkpoints = self.facts_of(Checkpoint)
         openings = dict.fromkeys(one.opening for one in checkpoints)  # a late update is one more checkpoint of a round
-        numbers = [federation.open_round(one, of=RUN, keys=LEARNER).number for one in openings]
+        numbers = [manifest.open_round(one, of=RUN, keys=LEARNER).number for one in openings]
         assert numbers == list(range(len(numbers)))  # one model a round
         assert not checkpoints or checkpoints[-1].opening == self.machine.opening
         assert len(self.machine.cohorts) == len(self.facts_of(Averaged)) == max(0, len(numbers) - 1)
@@ -161,7 +159,7 @@ class AveragerUnderAnyInput(AnyInput):
         self.hears(GetManifest("peer", 1), sender)
 
 
-CASES = {ContributorUnderAnyInput: rounds.ContributorState, AveragerUnderAnyInput: averaging.AggregatorState}
+CASES = {ContributorUnderAnyInput: contributor.ContributorState, AveragerUnderAnyInput: aggregator.AggregatorState}
 
 
 @pytest.mark.parametrize("machine", CASES)
@@ -180,15 +178,15 @@ def test_an_illegal_input_that_changes_anything_is_found(monkeypatch):
 
 def test_a_peer_that_privatises_a_round_twice_is_found(monkeypatch):
     """Control of the conditions that must hold."""
-    monkeypatch.setattr(rounds.UpdateLedger, "last", lambda _self, _run: -1)
-    monkeypatch.setattr(rounds.UpdateLedger, "find", lambda _self, _run, _number: None)
+    monkeypatch.setattr(contributor.UpdateLedger, "last", lambda _self, _run: -1)
+    monkeypatch.setattr(contributor.UpdateLedger, "find", lambda _self, _run, _number: None)
     with pytest.raises(AssertionError):
         run_state_machine_as_test(ContributorUnderAnyInput, settings=SETTINGS)
 
 
 def test_a_learner_that_shows_a_model_before_it_is_on_disk_is_found(monkeypatch):
     """Another control."""
-    monkeypatch.setattr(averaging.Aggregator, "_save_checkpoint", lambda _self, _now: None)
+    monkeypatch.setattr(aggregator.Aggregator, "_save_checkpoint", lambda _self, _now: None)
     with pytest.raises(AssertionError):
         run_state_machine_as_test(AveragerUnderAnyInput, settings=SETTINGS)
 

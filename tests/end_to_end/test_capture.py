@@ -19,14 +19,12 @@ from types import SimpleNamespace
 import msgspec
 import pytest
 
-from p2p_labeldp import events as facts
-from p2p_labeldp import randomness
+from p2p_labeldp import events, randomness
 from p2p_labeldp.crypto.identity import peer_id
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import population
-from p2p_labeldp.engines.processes import launcher
-from p2p_labeldp.engines.processes import supervisor as conducting
+from p2p_labeldp.engines.processes import launcher, supervisor
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import SHORT_ID, Accepted, Asked, Exchanged, Flipped
 from p2p_labeldp.protocol import report, wire
@@ -174,7 +172,7 @@ def captures(study_of, tmp_path_factory):
     rounds = ("nothing", *DEFENCES_OFF)
     with pytest.MonkeyPatch.context() as patch, ThreadPoolExecutor(len(rounds)) as pool:
         patch.setattr(
-            conducting, "subprocess", SimpleNamespace(Popen=Tapped, PIPE=subprocess.PIPE, DEVNULL=subprocess.DEVNULL)
+            supervisor, "subprocess", SimpleNamespace(Popen=Tapped, PIPE=subprocess.PIPE, DEVNULL=subprocess.DEVNULL)
         )
         return dict(pool.map(play, rounds))
 
@@ -282,7 +280,7 @@ def test_only_flipped_labels_leave_a_peer(captures):
 
 def test_events_for_the_launcher_contain_no_label(captures):
     for line in b"".join(captures["nothing"].pipes).splitlines():
-        fact = facts.decode(line)
+        fact = events.decode(line)
         assert not isinstance(fact, Flipped | Accepted)
 
 

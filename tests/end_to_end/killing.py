@@ -1,6 +1,6 @@
 """Rounds of real processes that are killed with SIGKILL and started again.
 
-    PYTHONPATH=. python tests/network/killing.py --kills 200
+    PYTHONPATH=. python tests/end_to_end/killing.py --kills 200
 
 Each round has a learner and seven peers. Each one is a process that runs the normal command with a key, a state file
 and real connections. A plan, drawn before the round, says which process is killed, either at some time or right after
@@ -35,11 +35,9 @@ from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Ended, Event
-from p2p_labeldp.network import http, store
-from p2p_labeldp.network import learner as learner_process
+from p2p_labeldp.network import http, learner, store
 from p2p_labeldp.network.stop_signals import Stopping
-from p2p_labeldp.protocol import stored_events as kept
-from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol import stored_events, wire
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Ask
 from p2p_labeldp.protocol.round_outcome import Collected
@@ -211,7 +209,7 @@ class Round:
             nonlocal count
             if type(fact).__name__ not in self._forgetful:
                 write(self_, fact)
-            line = kept.encode(fact)
+            line = stored_events.encode(fact)
             os.write(journal, len(line).to_bytes(4, "big") + line)
             count += kill is not None and kill.kind in ("", type(fact).__name__)
             if kill is not None and count == kill.fact:
@@ -252,7 +250,7 @@ class Round:
         disk = store.open_beside(key, peer_id=self._ids[LEARNER])
         keys = Keys(Secret(keys_of(str(key))[0]).identity())
         with Stopping() as stopping:
-            serving = learner_process.serve_until_told(
+            serving = learner.serve_until_told(
                 terms,
                 stopping=stopping,
                 keys=keys,
@@ -278,7 +276,7 @@ class Round:
             data = (self._directory / f"{party}.facts").read_bytes()
             while data:
                 size = int.from_bytes(data[:4], "big")
-                facts.append(kept.decode(data[4 : 4 + size]))
+                facts.append(stored_events.decode(data[4 : 4 + size]))
                 data = data[4 + size :]
         with suppress(FileNotFoundError):
             collected = msgspec.msgpack.decode((self._directory / "collected").read_bytes(), type=Collected)

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from network.over_http.wire import (
+from network.http.wire import (
     ADA,
     answer_of,
     ask,

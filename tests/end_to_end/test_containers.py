@@ -2,7 +2,7 @@
 
 import pytest
 
-from network.containers import KINDS, check, drawn
+from end_to_end.containers import KINDS, check, drawn
 from p2p_labeldp.events import Accepted, Asked, Flipped
 
 

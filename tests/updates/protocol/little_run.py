@@ -4,11 +4,13 @@ import random
 
 import msgspec
 import numpy as np
+from protocol.little_round import LEARNER, keys
+from protocol.little_round import ROUND as RUN
 
 from p2p_labeldp import randomness
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.protocol import stored_events as kept
+from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Observed, Persist
 from p2p_labeldp.protocol.messages import Contribute
@@ -17,8 +19,6 @@ from p2p_labeldp.updates.protocol import manifest as federation
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.updates.protocol.contributor import Contributor
 from p2p_labeldp.updates.protocol.manifest import FederationManifest
-from protocol.little_round import LEARNER, keys
-from protocol.little_round import ROUND as RUN
 
 SEED = 11
 MANIFEST = FederationManifest(
@@ -125,11 +125,11 @@ class Disk:
         self.facts, self.dies_at, self.written = [], dies_at, written
 
     def __call__(self, fact):
-        if not isinstance(fact, kept.KINDS):
+        if not isinstance(fact, stored_events.KINDS):
             return
         dies = self.dies_at is not None and len(self.facts) == self.dies_at
         if not dies or self.written:
-            self.facts.append(kept.decode(kept.encode(fact)))
+            self.facts.append(stored_events.decode(stored_events.encode(fact)))
         if dies:
             self.dies_at = None
             raise Killed

@@ -9,9 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 import msgspec
 import pytest
 
-from network.hosts import Hosts, why_not
-from p2p_labeldp import events as facts
-from p2p_labeldp import randomness
+from end_to_end.hosts import Hosts, why_not
+from p2p_labeldp import events, randomness
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import draw_secrets, peer_specs
@@ -66,7 +65,7 @@ def played(study, hosts, seed):
     def hear(process):
         heard = []
         for line in process.stdout:
-            heard.append(facts.decode(line))
+            heard.append(events.decode(line))
             if isinstance(heard[-1], Listening):
                 listening.release()
         return heard
@@ -96,9 +95,9 @@ def test_hosts_with_latency_and_packet_loss_give_the_same_round_as_the_virtual_e
     study = study_of(seed=3, sizes=SIZES, **UNHURRIED)
     with Hosts(len(study) + 1, delay=DELAY, loss=LOSS, seed=3) as hosts:
         assert round_trip(hosts) >= 2 * DELAY
-        transcript = facts.transcript(played(study, hosts, 3))
+        transcript = events.transcript(played(study, hosts, 3))
         assert hosts.lost() > 0
-    assert transcript == facts.transcript(virtual.play(study).facts)
+    assert transcript == events.transcript(virtual.play(study).facts)
 
 
 def test_hosts_on_a_plain_bridge_have_no_latency():

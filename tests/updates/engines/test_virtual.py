@@ -7,7 +7,6 @@ import struct
 import msgspec
 import numpy as np
 import pytest
-from protocol.little_run import facts_of
 
 from p2p_labeldp.engines.virtual import Killed, VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
@@ -18,6 +17,7 @@ from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.updates.engines import population, virtual
 from p2p_labeldp.updates.engines.interface import compute_of, model_of, specs_of, standardised, trained
 from updates.engines.little_study import FEATURES, LABELS, TERMS, study
+from updates.protocol.little_run import facts_of
 
 
 def test_the_seed_determines_the_model():

@@ -8,7 +8,7 @@ import shutil
 import pytest
 from free_ports import free_ports
 
-from network.over_http.wire import ADA, client, listening
+from network.http.wire import ADA, client, listening
 from p2p_labeldp.errors import MalformedMessage, PeerUnreachable
 from p2p_labeldp.network import http
 from p2p_labeldp.network.http import Refused

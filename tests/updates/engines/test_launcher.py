@@ -10,7 +10,7 @@ import msgspec
 import pytest
 from free_ports import free_ports
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Averaged, Contributed, Ended, Outcome
 from p2p_labeldp.protocol.address import Address
@@ -115,7 +115,7 @@ class Learner:
         """Returns when the learner has finished a round."""
         while self._over < number:
             *lines, self._unread = (self._unread + os.read(self.reading, 4096)).split(b"\n")
-            rounds = [fact.round for fact in map(facts.decode, lines) if isinstance(fact, Averaged)]
+            rounds = [fact.round for fact in map(events.decode, lines) if isinstance(fact, Averaged)]
             self._over = max([self._over, *rounds])
 
 

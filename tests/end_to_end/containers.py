@@ -1,7 +1,7 @@
 """Rounds in containers, for ``make soak-containers``: real images and a real network, with containers that are killed,
 paused or disconnected.
 
-    python tests/network/containers.py [--peers 20] [--rounds 3] [--seed 0]
+    python tests/end_to_end/containers.py [--peers 20] [--rounds 3] [--seed 0]
 
 The images p2p-labeldp and p2p-labeldp-study must exist (configs/deploy/build-image). The first round uses the study
 image, and its transcript must equal that of the virtual engine for the same seed. The other rounds use the deployed
@@ -33,8 +33,7 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp import config, experiment, randomness
-from p2p_labeldp import events as facts
+from p2p_labeldp import config, events, experiment, randomness
 from p2p_labeldp.auditing.no_repeats import violations
 from p2p_labeldp.cli.app import main as command
 from p2p_labeldp.crypto.keys import Keys
@@ -42,7 +41,7 @@ from p2p_labeldp.deployment.compose import LEARNER, shard_host
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import draw_secrets, peer_specs
 from p2p_labeldp.events import Accepted, Ended, Event, Flipped, Listening, Outcome, Reason
-from p2p_labeldp.protocol import stored_events as kept
+from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.address import Address, parse_address
 
 PORT = 7741
@@ -99,7 +98,7 @@ def study_round(*, peers: int, seed: int) -> int:
     def hear(process: subprocess.Popen[bytes]) -> None:
         assert process.stdout is not None
         for line in process.stdout:
-            fact = facts.decode(line)
+            fact = events.decode(line)
             heard.append(fact)
             if isinstance(fact, Listening):
                 listening.release()
@@ -133,9 +132,9 @@ def study_round(*, peers: int, seed: int) -> int:
         for process in running:
             process.wait()
         docker("network", "rm", tag, check=False)
-    transcript = facts.transcript(heard)
-    assert transcript == facts.transcript(virtual.play(study).facts), "not the virtual engine's transcript"
-    assert transcript != facts.transcript(virtual.play(replace(study, seed=seed + 1)).facts), "any seed would do"
+    transcript = events.transcript(heard)
+    assert transcript == events.transcript(virtual.play(study).facts), "not the virtual engine's transcript"
+    assert transcript != events.transcript(virtual.play(replace(study, seed=seed + 1)).facts), "any seed would do"
     return len(transcript)
 
 
@@ -261,14 +260,17 @@ class Deployment:
     def learnt(self, scratch: Path) -> list[Event]:
         """Returns the events of the learner."""
         docker("cp", f"{self.container(LEARNER)}:/state/result", str(scratch))
-        return [facts.decode(line) for line in (scratch / "result" / "facts.jsonl").read_bytes().splitlines()]
+        return [events.decode(line) for line in (scratch / "result" / "facts.jsonl").read_bytes().splitlines()]
 
 
 def on_disk(file: Path) -> list[Event]:
     """A peer's log and the releases of its label."""
     database = sqlite3.connect(file)
     try:
-        log = [kept.exported(kept.decode(row[0])) for row in database.execute("SELECT fact FROM log ORDER BY n")]
+        log = [
+            stored_events.exported(stored_events.decode(row[0]))
+            for row in database.execute("SELECT fact FROM log ORDER BY n")
+        ]
         columns = "label_id, flip_probability, flipped_label, round_id, roster"
         rows = database.execute(f"SELECT {columns} FROM releases").fetchall()
     finally:

@@ -9,8 +9,7 @@ from p2p_labeldp import events as facts
 from p2p_labeldp.auditing.audit import audit_of_rounds, none_one_or_all
 from p2p_labeldp.auditing.conformance import ConformanceVerdict
 from p2p_labeldp.cli import main
-from p2p_labeldp.engines import peer_source as network_source
-from p2p_labeldp.engines import virtual
+from p2p_labeldp.engines import peer_source, virtual
 from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError
 
@@ -141,7 +140,7 @@ def test_processes_are_measured_one_round_at_a_time(capsys, tmp_path):
     assert main(command) == 2
     assert capsys.readouterr().err.startswith("p2p-labeldp: --jobs: --engine processes runs one round at a time")
     assert not (tmp_path / "new").exists()
-    assert network_source.PEERS == 256
+    assert peer_source.PEERS == 256
 
 
 @pytest.mark.processes

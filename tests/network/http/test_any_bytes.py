@@ -11,7 +11,7 @@ from altering import altered, damaged
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from network.over_http.wire import ADA, BEN, Place, clock, parsed, request, until
+from network.http.wire import ADA, BEN, Place, clock, parsed, request, until
 from p2p_labeldp.crypto.http_signatures import VerifiedRequest
 from p2p_labeldp.network.http import HttpServer, server
 

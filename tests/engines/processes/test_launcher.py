@@ -24,7 +24,7 @@ import pytest
 from contracts.engines import accuracy, on_arrays
 from scipy.stats import chi2
 
-from p2p_labeldp import events as facts
+from p2p_labeldp import events
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
@@ -63,8 +63,8 @@ def rounds(study_of):
 def test_three_engines_give_the_same_round(rounds):
     for study, played in rounds.values():
         transcript, reports = on_arrays(study)
-        assert facts.transcript(played.facts) == transcript
-        assert facts.transcript(virtual.play(study).facts) == transcript
+        assert events.transcript(played.facts) == transcript
+        assert events.transcript(virtual.play(study).facts) == transcript
         collected = played.collected.reports
         assert [(report.peer, report.cluster, report.label) for report in collected] == reports
         features = np.array([report.features for report in collected])
@@ -78,7 +78,7 @@ def test_every_peer_reports(rounds):
 
 
 def test_another_seed_gives_another_transcript(rounds):
-    assert len({tuple(facts.transcript(played.facts)) for _, played in rounds.values()}) == len(SEEDS)
+    assert len({tuple(events.transcript(played.facts)) for _, played in rounds.values()}) == len(SEEDS)
 
 
 def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(rounds):
@@ -265,7 +265,7 @@ def test_peers_packed_into_processes_have_the_same_transcript(study_of, packed):
             processes.update(processes_of(os.getpid()))
 
     played = launcher.play(dataclasses.replace(study, peers_per_process=packed), on_fact=look)
-    assert facts.transcript(played.facts) == on_arrays(study)[0]
+    assert events.transcript(played.facts) == on_arrays(study)[0]
     assert len(processes) - 2 == math.ceil(len(study) / packed)  # learner and zygote have none
 
 

@@ -1,0 +1,1 @@
+"""Whole deployed rounds: commands, killed processes, captured traffic, network namespaces and containers."""
