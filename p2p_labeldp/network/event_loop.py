@@ -16,7 +16,7 @@ _log = logging.getLogger(__name__)
 
 
 def busy() -> asyncio.AbstractEventLoop:
-    """Creates the event loop."""
+    """Creates a uvloop event loop, by default with one worker thread instead of four."""
     import uvloop
 
     os.environ.setdefault("UV_THREADPOOL_SIZE", "1")  # uvloop would start four threads in each peer process
@@ -47,7 +47,7 @@ class Complaints:
         self._warned = False
 
     def __call__(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        """Called by the event loop."""
+        """Logs the unhandled exception that the event loop reports in ``context``."""
         exc = context.get("exception")
         if not (isinstance(exc, OSError) and exc.errno in (errno.EMFILE, errno.ENFILE) and "socket" in context):
             loop.default_exception_handler(context)

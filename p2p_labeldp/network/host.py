@@ -40,8 +40,8 @@ from p2p_labeldp.protocol.stored_events import exported
 RETRY_SECONDS = 0.5, 4.0  # first and longest pause between manifest requests; hundreds of peers can wait for a round
 RETRY_GROWTH = 2.0
 FIRST_ANSWER_SECONDS = 10.0
-SILENT_SECONDS = 3.0  # without a manifest, until the user is told why
-TIMER_SECONDS = 0.001  # by which a timer can fire early: uvloop rounds to the nearest millisecond
+SILENT_SECONDS = 3.0  # time without a manifest after which the user is told the reason
+TIMER_SECONDS = 0.001  # time by which a timer can fire early: uvloop rounds to the nearest millisecond
 
 Sink = Callable[[Event], None]
 
@@ -63,10 +63,10 @@ class Host:
         key: Signs the messages of this peer or learner.
         client: Sends its requests.
         sink: Gets every event that others may see.
-        store: Gets every event to persist, also private ones. The event must be on disk when it returns.
+        store: Gets every event to persist, also private ones. The event must be on disk when the call returns.
             None stores nothing.
-        max_connections: As for ``HttpServer``.
-        total_rate: As for ``HttpServer``.
+        max_connections: Maximum number of incoming connections.
+        total_rate: Rate limit for the incoming requests of all senders together.
     """
 
     def __init__(
@@ -87,7 +87,7 @@ class Host:
         self._machine: StateMachine | None = None
         self._opening = 0.0
         self._alarm: asyncio.TimerHandle | None = None
-        self._due: float | None = None  # when it rings
+        self._due: float | None = None  # time for which the timer is set
         self._tasks: set[asyncio.Task[None]] = set()
         self._over = asyncio.Event()
         self._received = asyncio.Event()
@@ -124,7 +124,8 @@ class Host:
         """Returns when other parties no longer need replies from this host's state machine.
 
         Args:
-            needed_until: Returns that time, in seconds since the round opened. Called again after each message.
+            needed_until: Returns the time until which replies are needed, in seconds since the round opened. Called
+                again after each message.
         """
         while (left := needed_until() - self.now) > 0:
             self._received.clear()

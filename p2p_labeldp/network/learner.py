@@ -71,8 +71,8 @@ class LearnerSetup:
         proposal: Manifest that was signed before. Default: the learner signs a new one and opens the round now.
         linger: Seconds to wait after the last report, so that peers can ask for lost receipts. Default: until the end
             of the round.
-        operator: Host and port of the operator's pages. By default there are none.
-        watcher: Gets the host, for monitoring.
+        operator: Host and port at which to serve health checks and metrics. By default they are not served.
+        watcher: Gets the ``Host`` that runs the learner, for monitoring.
         announce: Called with the learner's address when it listens.
         sink: Gets all public events.
         retold: Gets the public events before the last restart, if the learner resumes a round.
@@ -101,7 +101,7 @@ async def run_learner(
     Args:
         terms: Returns the parameters of the round. It is awaited when the learner listens. Until it returns, peers have
             to ask again.
-        setup: The learner.
+        setup: The learner's keys, address, state file and listeners.
         stopped: Ends the round early when it is set.
 
     Raises:
@@ -155,12 +155,12 @@ async def run_until_signal(terms: RoundParameters, setup: LearnerSetup, stopping
 
 
 async def serve(terms: Callable[[], Awaitable[RoundParameters]], *, stopped: asyncio.Event, **setup: Any) -> Collected:
-    """Calls ``run_learner`` with the fields of ``LearnerSetup`` as keywords."""
+    """Like ``run_learner``, but takes the fields of ``LearnerSetup`` as keyword arguments."""
     return await run_learner(terms, LearnerSetup(**setup), stopped)
 
 
 async def serve_until_told(terms: RoundParameters, *, stopping: Stopping, **setup: Any) -> Collected:
-    """Calls ``run_until_signal`` with the fields of ``LearnerSetup`` as keywords."""
+    """Like ``run_until_signal``, but takes the fields of ``LearnerSetup`` as keyword arguments."""
     return await run_until_signal(terms, LearnerSetup(**setup), stopping)
 
 
@@ -174,7 +174,7 @@ async def _end_of_round(host: Host, collector: Collector, stopped: asyncio.Event
             break
     for wait in waits:
         wait.cancel()
-    if host.broken:  # a result would end the round and erase its state; the same command has to continue it
+    if host.broken:  # raise instead of returning a result, which would erase the state that a restart needs
         await host.finished()
 
 

@@ -1,7 +1,8 @@
 """Health checks and metrics of a peer or learner for its operator, in Prometheus' text format.
 
 The metrics do not name any peer. They also do not show how many members requested this peer's label, because that would
-help to find out which label is whose. So they count neither answers nor the traffic of the server, only own requests.
+help to find out which label is whose. So they count neither answers nor the traffic of the server, only the requests
+that this process sends.
 """
 
 from __future__ import annotations
@@ -72,7 +73,7 @@ KEEPALIVE_SECONDS = 15.0
 
 
 class Operator:
-    """HTTP server for the operator of one process. Call ``metrics`` with each public event."""
+    """Serves the health checks and metrics of one process over HTTP. Call ``metrics`` with each public event."""
 
     def __init__(self) -> None:
         self.metrics = Metrics()
@@ -81,7 +82,7 @@ class Operator:
         self._listener: asyncio.Server | None = None
 
     def watch(self, host: Host) -> None:
-        """Adds a host. The process is healthy only if all its hosts are."""
+        """Adds the host of a peer or learner to the checks. The process is healthy only if all its hosts are."""
         self._hosts.append(host)
 
     async def start(self, host: str, port: int) -> int:
@@ -125,9 +126,10 @@ class Operator:
 
 @asynccontextmanager
 async def operating(place: tuple[str, int] | None, sink: Sink) -> AsyncIterator[tuple[Operator | None, Sink]]:
-    """Runs an ``Operator`` inside the block, and returns it with a sink that also counts events for it.
+    """Serves health checks and metrics at ``place`` (host and port) while the ``async with`` block runs.
 
-    Without an address it returns None and the given sink.
+    Yields the server, and a function that counts each event and passes it to ``sink``. If ``place`` is None, yields
+    None and ``sink`` itself.
     """
     if place is None:
         yield None, sink

@@ -35,11 +35,11 @@ class PeerSetup:
         port: Port at which it listens and is reached.
         bind: Address to listen on. By default this is ``host``.
         learner: The learner whose rounds it joins.
-        contacts: Its first contacts.
+        contacts: Addresses of the peers that it asks first to find its cluster.
         ordinal: Its index in a local run.
         study: True if it joins only local runs, False if it joins only real rounds.
-        sequence: Number of this start, larger than at any earlier start with the same key.
-        policy: Its limits. Default: those of ``Policy``.
+        sequence: Sequence number of its peer record, larger than at any earlier start with the same key.
+        policy: Its privacy limits. Default: those of ``Policy``.
         store: Its state file. Peers of a local run have none.
         enrolment: Enrolment signed for this peer; empty for open rounds.
     """
@@ -83,8 +83,8 @@ class PeerSetup:
         do not resume it.
 
         Args:
-            outcome: Outcome of the peer. It becomes ``failed`` (``no_receipt``) if the earlier round may have its
-                report.
+            outcome: Outcome of the peer. It becomes ``failed`` (``no_receipt``) if the peer sent a report in the
+                earlier round.
             reason: Reason of the outcome.
         """
         past = self._unfinished_round()

@@ -27,13 +27,13 @@ _log = logging.getLogger(__name__)
 T = TypeVar("T")
 
 FINISH_SECONDS = 1.0  # for the last receipt, after SIGTERM; the whole process has three seconds to end
-OPENING_SECONDS = 0.2  # in which all peers of a local run request the manifest
-ASKING_AT_ONCE = 64  # peers of a process that request the manifest
+OPENING_SECONDS = 0.2  # interval over which the peers of a local run spread their manifest requests
+ASKING_AT_ONCE = 64  # maximum number of concurrent manifest requests of a process
 PATIENCE_SECONDS = 600.0  # for a learner that is busy, or has not started or opened its round yet
 
 
 class HostWatcher(Protocol):
-    """Gets each host of a process, for monitoring."""
+    """Interface for monitoring: ``watch`` is called with the ``Host`` of each peer or learner in a process."""
 
     def watch(self, host: Host) -> None: ...
 

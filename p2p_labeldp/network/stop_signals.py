@@ -16,7 +16,7 @@ _SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
 
 class Stopping:
-    """Context manager for a whole command, in the main thread."""
+    """Context manager that turns SIGTERM and SIGINT into a request to stop. Use it in the main thread."""
 
     def __init__(self) -> None:
         self.asked = False

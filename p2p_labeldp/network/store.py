@@ -103,8 +103,8 @@ class Store:
     Args:
         path: The file, which is created if it is missing.
         peer_id: Id of its peer or learner, hex.
-        another_roster: As for ``Ledger``.
-        label_budget: The ``budget`` of ``Ledger``.
+        another_roster: Whether the same flipped label may be released again in another roster.
+        label_budget: Largest total epsilon of a label that is in a masked sum. None allows one release only.
 
     Raises:
         ConfigurationError: The file is in use, belongs to another party or program, or has a newer version.
@@ -235,7 +235,7 @@ class Store:
             self._insert(event)
 
     def _contribute(self, event: ContributedAs) -> None:
-        """Records a contribution. Only the last sealed one of a run is kept, because only it can be sent again."""
+        """Records a contribution to private updates. Erases the run's earlier ciphertexts, which are never resent."""
         if UpdateLedger(self.contributions()).enter(event):
             self._db.execute("UPDATE contributions SET box = x'' WHERE run_id = ?", (event.run_id,))
             self._insert(event)
@@ -266,7 +266,7 @@ class Store:
         self._db.execute(f"DELETE FROM log {where}")  # noqa: S608  constants
 
     def _joined(self) -> bytes | None:
-        """The round that a peer's log is about."""
+        """Returns the id of the last round that the peer joined, or None."""
         row = self._db.execute("SELECT fact FROM log WHERE kind = 'JoinedAs' ORDER BY n DESC LIMIT 1").fetchone()
         if row is None:
             return None
@@ -294,7 +294,7 @@ class KeptReceipt:
         round_id: Id of the round, hex.
         receipt: The receipt as the learner signed it.
         flips: Flip probabilities with which the label was released in that round, by roster (hex).
-        sums: Epsilons with which it was in a masked sum in that round, by roster (hex).
+        sums: Epsilons of the masked sums that included the label in that round, by roster (hex).
     """
 
     peer_id: str
@@ -354,8 +354,8 @@ def open_beside(
         state: The state file. Default: ``KEY.state``.
         used: File that records which state file belongs to the key. Default: ``KEY.used``.
         new_state: Accept another or a new state file, because the key's own is lost.
-        another_roster: As for ``Ledger``.
-        label_budget: The ``budget`` of ``Ledger``.
+        another_roster: Whether the same flipped label may be released again in another roster.
+        label_budget: Largest total epsilon of a label that is in a masked sum. None allows one release only.
 
     Raises:
         ConfigurationError: The key was used with another state file.
@@ -396,7 +396,7 @@ def _state_of(mark: Path, peer_id: str) -> str | None:
 
 
 def _mark(mark: Path, peer_id: str, state_id: str) -> None:
-    """Records the key's state file. The new file replaces an old one only when it is complete on disk."""
+    """Writes the file ``mark`` atomically. It records which state file belongs to a key."""
     new = Path(f"{mark}.new")
     try:
         with new.open("w", encoding="ascii") as file:

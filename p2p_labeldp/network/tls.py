@@ -1,4 +1,4 @@
-"""Optional TLS for the connections of a round. Messages are signed and labels are sealed without it.
+"""Optional TLS for the connections of a round. Messages are signed and labels are encrypted even without TLS.
 
 TLS hides the messages from observers of the network, for example which cluster a peer is in. It does not hide the
 addresses, which show who sends requests to whom. Peers are still identified by their own keys: a certificate only shows
@@ -38,7 +38,7 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
             its own authority.
 
     Raises:
-        ConfigurationError: A file can't be read or has another content.
+        ConfigurationError: A file can't be read or does not contain the expected PEM data.
     """
     for file, field in ((certificate, "--tls-certificate"), (key, "--tls-key"), (authority, "--tls-authority")):
         try:

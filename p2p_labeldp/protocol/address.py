@@ -44,7 +44,7 @@ class Address(msgspec.Struct, frozen=True, array_like=True):
         return cls(*parse_address(text))
 
     def address(self) -> Address:
-        """Returns itself. Older programs call this for the addresses of a local run."""
+        """Returns this address unchanged. Kept for older programs, which call it on the addresses of a local run."""
         return self
 
 

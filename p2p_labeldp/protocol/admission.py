@@ -20,7 +20,7 @@ from p2p_labeldp.protocol.messages import Hash
 from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "enrolment"
-MAX_ENROLMENT_BYTES = 256  # one has 132
+MAX_ENROLMENT_BYTES = 256  # a valid enrolment has 132 bytes
 
 
 class Admission(StrEnum):
@@ -44,7 +44,7 @@ _decoder = msgspec.msgpack.Decoder(Enrolment)
 
 
 def enrol(peer_id: bytes, keys: KeyRing) -> bytes:
-    """Signs the enrolment of a peer. ``keys`` belong to the enrolment key."""
+    """Returns a peer's permission to join rounds, signed with ``keys``, the operator's enrolment key."""
     return keys.sign(KIND, msgspec.msgpack.encode(Enrolment(peer_id)))
 
 

@@ -27,7 +27,10 @@ class Observed(msgspec.Struct, frozen=True):
 
 
 class Send(msgspec.Struct, frozen=True):
-    """Send ``message``. Within ``timeout`` seconds, call ``answered`` or ``failed`` with ``send_id``."""
+    """Asks the host to send ``message``.
+
+    Within ``timeout`` seconds, the host must call the state machine's ``answered`` or ``failed`` with ``send_id``.
+    """
 
     send_id: int
     to: Address

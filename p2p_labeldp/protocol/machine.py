@@ -60,7 +60,7 @@ class StateMachine(ABC):
 
     @abstractmethod
     def close(self, now: float) -> None:
-        """Ends early."""
+        """Ends the round for this peer or learner without waiting for the deadlines."""
 
     @property
     def records(self) -> int:
@@ -132,7 +132,7 @@ class StateMachine(ABC):
         self._effects.append(Persist(fact))
 
     def send(self, to: Address, message: Message, then: Continuation, now: float, until: float) -> None:
-        """Sends a request. ``then`` is called with the reply, or at about the time ``until`` if there is none."""
+        """Sends a request. ``then`` is called with the reply, or with None if there is none by about ``until``."""
         send_id = self._next_send
         self._next_send += 1
         self._sent[send_id] = then, to, message, now

@@ -25,8 +25,8 @@ from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "manifest"
-# Gossip periods before the join deadline in which peers can no longer join. A later record could reach some members but
-# not the learner, and these members would have to refuse the roster.
+# Peers must join at least this many gossip periods before the join deadline. A later record could reach some members
+# but not the learner, and these members would have to refuse the roster.
 NEWCOMER_PERIODS = 2
 MIN_GOSSIP_SECONDS = 0.001  # with a period below the resolution of the clock, a peer would gossip in an endless loop
 MAX_GOSSIP_SECONDS = 86_400.0

@@ -12,7 +12,7 @@
     Probe                       Done                     peer -> peer
     Report                      Receipt                  peer -> learner
     Done                        Done                     learner -> peer, when it has all reports
-    GetDeal                     Deal                     learner -> peer, for masked sums, as the next four
+    GetDeal                     Deal                     learner -> peer, for masked sums (also the next four)
     Dealers                     Report
     Summands                    Confirmations
     Confirmations               Shares
@@ -46,14 +46,14 @@ MAX_RECORD_BYTES = 1024  # one signed record; a normal one has about 230
 MAX_CLUSTER_SIZE = 10_000  # limits every table of a cluster; the digest of so many records has 30 kB
 MAX_OFFER_BYTES = 256 << 10  # records in one reply; the others follow in the next exchange
 MAX_OFFER_RECORDS = 2048
-MAX_GROUP_BYTES = 1 << 16  # of a field with something for each member of a masked sum: 512 times 128 bytes
+MAX_GROUP_BYTES = 1 << 16  # longest field with an item per member of a masked sum: 512 times 128 bytes
 MAX_EAGER_BYTES = 4096  # a smaller set of records is sent with the digest, which saves a message
 MAX_CONTACTS = 4  # peers named in one reply; few, because a malicious peer can name invalid ones
 
 Hash = Annotated[bytes, Meta(min_length=DIGEST_BYTES, max_length=DIGEST_BYTES)]
 RoundStart = Annotated[bytes, Meta(min_length=ROUND_START_BYTES, max_length=DIGEST_BYTES)]
 SaltedIds = Annotated[bytes, Meta(max_length=SALTED_ID_BYTES * MAX_CLUSTER_SIZE)]
-Salt = Annotated[int, Meta(ge=0, le=(1 << 63) - 1)]  # the widest that msgspec bounds
+Salt = Annotated[int, Meta(ge=0, le=(1 << 63) - 1)]  # the largest bound that msgspec supports
 RecordBytes = Annotated[bytes, Meta(max_length=MAX_RECORD_BYTES)]
 Records = Annotated[tuple[RecordBytes, ...], Meta(max_length=MAX_OFFER_RECORDS)]
 Envelope = Annotated[bytes, Meta(max_length=MAX_ENVELOPE_BYTES)]
@@ -138,7 +138,7 @@ class Offer(Message, frozen=True, tag="offer"):
 
 
 class Push(Message, frozen=True, tag="push"):
-    """The records that an offer asked for."""
+    """Sends signed records: those that a gossip partner asked for in its ``Offer``, or the sender's own record."""
 
     round_id: RoundStart
     topic: Topic
@@ -160,7 +160,7 @@ class RosterReply(Message, frozen=True, tag="roster"):
     """The signed roster, and pairs of contradictory records, which prove why some peers are not in it.
 
     ``timetable`` is the timetable that the sender follows, if it is a peer and has one. ``records`` are the members'
-    peer records, if the learner sends the roster before the join deadline.
+    peer records, which the learner can add so that the recipient need not wait for gossip.
     """
 
     roster: Envelope
@@ -254,7 +254,10 @@ class Confirmations(Message, frozen=True, tag="confirmations"):
 
 
 class Shares(Message, frozen=True, tag="shares"):
-    """The secret shares that a member reveals to unmask the sum: one per dealer, sealed for the learner."""
+    """The secret shares that a member reveals to unmask the sum, encrypted for the learner.
+
+    There is one share for each member that distributed shares.
+    """
 
     sealed: GroupBytes
 
@@ -272,16 +275,18 @@ class GetRound(Message, frozen=True, tag="round?"):
 
 
 class RoundReply(Message, frozen=True, tag="round"):
-    """The signed opening of a round of private updates, with the model. If the learner already has this peer's
-    contribution, ``answered`` is True and ``opening`` is empty."""
+    """The learner's signed announcement (``opening``) of a round of private updates, with the model.
+
+    If the learner already has this peer's
+    contribution, ``answered`` is True and ``opening`` is empty.
+    """
 
     opening: Envelope
     answered: bool
 
 
 class Contribute(Message, frozen=True, tag="contribution"):
-    """Sealed contribution of a peer to a round of private updates. Only the learner can see whether it has an
-    update."""
+    """A peer's encrypted reply in a round of private updates. Only the learner sees whether it holds an update."""
 
     round_id: Hash
     sealed: Envelope

@@ -1,4 +1,4 @@
-"""The report of a peer, which is sealed for the learner and contains features and a sealed label; and its receipt."""
+"""Reports and their receipts. A report holds a peer's features and a sealed label, encrypted for the learner."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from p2p_labeldp.protocol.wire import decode_payload
 
 
 def answer_info(round_id: bytes, roster: bytes, asker: bytes) -> bytes:
-    """Returns the ``info`` with which a flipped label is sealed: purpose, round, roster and requesting peer.
+    """Returns the HPKE context (``info``) for encrypting a flipped label: purpose, round, roster and requesting peer.
 
     It does not contain the peer that answers, so the learner cannot tell whose label it opens.
     """
@@ -62,7 +62,7 @@ class AcceptedReport:
         cluster: Its cluster.
         features: Its features.
         label: Flipped label of an unknown member.
-        reporter: Its id. Comparisons ignore it, because each engine has its own kind of keys.
+        reporter: Id of the reporting peer. Comparisons ignore it, because each engine has its own kind of keys.
     """
 
     peer: Name = ""
@@ -74,12 +74,12 @@ class AcceptedReport:
 
 
 def report_info(round_id: bytes, roster: bytes, reporter: bytes) -> bytes:
-    """Returns the ``info`` with which a report is sealed."""
+    """Returns the HPKE context (``info``) that binds an encrypted report to its round, roster and sender."""
     return box_info("report", round_id, roster, reporter)
 
 
 def make(features: tuple[float, ...], box: bytes, *, roster: OpenedRoster, keys: KeyRing, round_key: bytes) -> Report:
-    """Creates the report of one peer."""
+    """Encrypts a peer's features and the sealed label that it received (``box``) for the learner."""
     round_id, digest = roster.roster.round_id, roster.digest
     sealed = keys.seal(
         round_key,
@@ -90,10 +90,10 @@ def make(features: tuple[float, ...], box: bytes, *, roster: OpenedRoster, keys:
 
 
 def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: int, num_classes: int) -> AcceptedReport:
-    """Opens a report with the learner's key of the round.
+    """Decrypts a report and the label in it with the learner's key for this round.
 
     Raises:
-        AuthenticationFailed: The report does not open, or was sealed for another reporter, round or roster.
+        AuthenticationFailed: The report cannot be decrypted, or was sealed for another reporter, round or roster.
         MalformedMessage: The content does not fit the features or classes of this round.
     """
     plaintext = keys.open(report.sealed, info=report_info(report.round_id, report.roster, reporter))

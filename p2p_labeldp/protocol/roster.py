@@ -1,7 +1,8 @@
 """The roster: members of a cluster and the parameters of their guarantee. The learner signs it at the join deadline.
 
-For a cluster of s members it contains delta = 1/s^2, the holding minimum h and the flip probability. Peers do not trust
-these: they recompute the guarantee for this flip probability. They do not check whether a smaller one would be enough.
+For a cluster of s members it contains delta = 1/s^2, the flip probability and the *holding minimum* h: the number of
+members that must hold an answer before any member reports. Peers do not trust these values: they recompute the
+guarantee for this flip probability. They do not check whether a smaller one would be enough.
 
 The roster of a masked sum has delta = 0, and the smallest number of summed members in place of h. No label is flipped,
 so its flip probability is the one at which a flipped label would be pure noise.
@@ -41,7 +42,8 @@ KEPT_ROSTERS = 256  # verified rosters that a process keeps, one for each cluste
 class Roster(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Signed content of a roster.
 
-    ``members`` contains the ids, 32 bytes each, sorted by (ordinal, id). A peer selects a member by its index.
+    ``members`` contains the ids, 32 bytes each, sorted by the peers' indices in a local run and then by id. A peer
+    selects a member by its position in this list.
     """
 
     round_id: Hash
@@ -68,7 +70,7 @@ class OpenedRoster:
         envelope: The signed roster.
         digest: SHA-256 of the envelope. Label requests, answers, ready records and reports contain it.
         roster: The content.
-        members: The ids in order.
+        members: The members' ids, in the roster's order.
         member_set: The same ids as a set.
     """
 
@@ -82,7 +84,7 @@ class OpenedRoster:
 def make(
     opened: OpenedManifest, *, cluster: int, members: list[bytes], keys: KeyRing
 ) -> tuple[bytes, planning.RosterPlan]:
-    """Plans and signs the roster of one cluster. ``members`` are sorted by (ordinal, id).
+    """Computes a cluster's privacy parameters and signs its roster. Sort ``members`` by ``PeerRecord.sort_key``.
 
     Raises:
         ClusterTooSmall: The cluster has only one member.

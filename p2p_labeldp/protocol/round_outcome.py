@@ -22,7 +22,7 @@ class CollectedRoster(msgspec.Struct, frozen=True, array_like=True):
 
     @classmethod
     def of(cls, cluster: int, plan: RosterPlan) -> CollectedRoster:
-        """Returns the parameters of a cluster with this plan."""
+        """Copies a cluster's size and privacy parameters from ``plan``."""
         return cls(cluster, plan.size, plan.flip_probability, plan.delta, plan.holding_minimum)
 
 
@@ -31,9 +31,9 @@ class Evidence(msgspec.Struct, frozen=True, kw_only=True):
 
     manifest: bytes
     rosters: tuple[tuple[int, bytes], ...]
-    """By cluster."""
+    """Pairs of a cluster and its signed roster."""
     receipts: tuple[tuple[Name, bytes], ...]
-    """By reporter, in the order of the reports."""
+    """Pairs of a reporting peer and its signed receipt, in the order of the reports."""
 
 
 class Collected(msgspec.Struct, frozen=True, kw_only=True):
@@ -57,7 +57,7 @@ def _in_order(collector: Collector) -> tuple[AcceptedReport, ...]:
 
 
 def evidence_of(collector: Collector) -> Evidence:
-    """Returns everything that a collector with real keys has signed."""
+    """Returns the manifest, rosters and receipts that the learner signed. With simulated keys they prove nothing."""
     return Evidence(
         manifest=collector.envelope,
         rosters=tuple((cluster, roster.envelope) for cluster, roster in sorted(collector.rosters.items())),
@@ -66,7 +66,7 @@ def evidence_of(collector: Collector) -> Evidence:
 
 
 def collected(collector: Collector) -> Collected:
-    """Returns the rosters and reports of a collector."""
+    """Returns the rosters, reports and noisy counts that the learner's state machine holds."""
     rosters = [CollectedRoster.of(cluster, roster.plan) for cluster, roster in sorted(collector.rosters.items())]
     counted = tuple(one for _, one in sorted(collector.counted.items())) if isinstance(collector, SumCollector) else ()
     return Collected(rosters=tuple(rosters), reports=_in_order(collector), complete=collector.whole, counted=counted)

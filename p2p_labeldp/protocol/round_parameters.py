@@ -11,7 +11,7 @@ from p2p_labeldp.protocol.manifest import Deadlines, Manifest, Masking
 
 
 class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
-    """Parameters of a round, before it has a key and an opening time. The manifest describes each field."""
+    """Parameters of a round, before it has a key and an opening time. The fields are those of ``Manifest``."""
 
     classes: tuple[str, ...]
     clustering: dict[str, object]
@@ -32,7 +32,7 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         The gossip period stays, because peers wait longer by themselves when exchanges take long.
 
         Args:
-            factor: For all phases.
+            factor: Multiplies the length of every phase.
             joining: A further factor for the join phase.
         """
         d = self.deadlines

@@ -34,7 +34,9 @@ from p2p_labeldp.events import (
 
 
 class JoinedAs(Joined, frozen=True, kw_only=True, tag=True):
-    """Data of the peer record. After a restart, the peer signs the same record, or one with a higher sequence number.
+    """The peer has joined a round with these values in its peer record.
+
+    After a restart, the peer signs the same record, or one with a higher sequence number.
 
     ``over_by`` is the time at which the round is over in any case, Unix seconds.
     """
@@ -54,7 +56,7 @@ class GatheredThese(Gathered, frozen=True, kw_only=True, tag=True):
 
 
 class CommittedTo(Committed, frozen=True, kw_only=True, tag=True):
-    """The signed roster, and the peer records of its members."""
+    """The peer has accepted this signed roster. ``records`` are the peer records of the other members."""
 
     roster: bytes
     records: tuple[bytes, ...]
@@ -75,19 +77,22 @@ class AnsweredWith(Answered, frozen=True, kw_only=True, tag=True):
 
 
 class AskedFor(Asked, frozen=True, kw_only=True, tag=True):
-    """Id of the selected member."""
+    """The peer has selected the member ``mate_id`` for its label request."""
 
     mate_id: bytes
 
 
 class HeldBox(Held, frozen=True, kw_only=True, tag=True):
-    """Sealed label of the selected member."""
+    """The peer has received the answer to its label request: a flipped label, encrypted for the learner."""
 
     box: bytes
 
 
 class ReadyWith(Ready, frozen=True, kw_only=True, tag=True):
-    """Probed members that did not reply. If one of them is ready, this peer must not report."""
+    """The peer has signed its ready record, which says that it was able to answer all label requests.
+
+    ``silent`` lists the members that did not reply to its probes. If one of them is ready, this peer must not report.
+    """
 
     silent: tuple[bytes, ...]
 
@@ -105,7 +110,7 @@ class ReportedAs(Reported, frozen=True, kw_only=True, tag=True):
 
 
 class EndedIn(Ended, frozen=True, kw_only=True, tag=True):
-    """Id of the round, and the learner's receipt if there is one."""
+    """The peer's outcome in a round, with the round's id and the learner's receipt if there is one."""
 
     round_id: bytes
     receipt: bytes = b""
@@ -146,7 +151,7 @@ class Rostered(Event, frozen=True, kw_only=True, tag=True):
 
 
 class AcceptedFrom(Accepted, frozen=True, kw_only=True, tag=True):
-    """Content of a report, the digest that identifies a repeated one, and its receipt."""
+    """The learner has accepted a report. Holds its content, its receipt, and its digest to recognise a repetition."""
 
     reporter: bytes
     ordinal: int
@@ -173,8 +178,10 @@ class Summed(Event, frozen=True, kw_only=True, tag=True):
 
 
 class TookList(Event, frozen=True, kw_only=True, tag=True):
-    """A request of the learner whose member list the peer has accepted in a masked sum. The peer stores one list of
-    dealers and one list of summed members, and accepts no second list of either kind."""
+    """The peer has accepted a list of members in a masked sum. ``request`` is the learner's message with the list.
+
+    A peer accepts only one list of the members that sent secret shares, and only one list of the summed members.
+    """
 
     request: bytes
 
@@ -207,18 +214,17 @@ class ContributedAs(Contributed, frozen=True, kw_only=True, tag=True):
 
 
 class RunOpened(Event, frozen=True, kw_only=True, tag=True):
-    """The signed manifest of a run of private updates, and the secret of the run's key, which is erased after the
-    run."""
+    """The signed manifest of a run of private updates, and the run's secret key, which is erased after the run."""
 
     manifest: bytes
     run_secret: bytes
 
 
 class Checkpoint(Event, frozen=True, kw_only=True, tag=True):
-    """The signed opening of a round of private updates. It contains the current model, so a restarted learner does not
-    repeat earlier rounds.
+    """Progress of a run of private updates, so that a restarted learner does not repeat earlier rounds.
 
-    ``cohorts`` has the number of updates in each round so far, ``participations`` the number of updates per peer name.
+    ``opening`` is the signed announcement of the current round, with the model. ``cohorts`` has the number of updates
+    in each round so far, ``participations`` the number of updates per peer name.
     """
 
     opening: bytes

@@ -1,4 +1,4 @@
-"""The timetable: when the later phases of a round end, if all peers were early. The learner signs it once.
+"""The timetable: earlier deadlines for the rest of a round, which the learner signs once if all peers join early.
 
 The manifest's deadlines are the latest possible ends. In a round with a ``quorum``, the learner can sign its rosters as
 soon as all peers are there. When their members have accepted them, it signs a timetable. At that time no peer has
@@ -25,7 +25,7 @@ EXCHANGE_TIMES = 3.0
 LEAST_EXCHANGE_SECONDS = 1.0
 # Peers of a local run share one computer, and wait for its cores instead of the network. The factors below multiply the
 # time in which the rosters were accepted. The exchange needs about half of that time with one peer in each process, and
-# all of it with packed peers. The rest is a margin for other programs.
+# all of it with many peers per process. The rest is a margin for other programs.
 LOCAL_EXCHANGE_TIMES = 1.5
 SHORT_EXCHANGE_TIMES, SHORT_EXCHANGE_SECONDS = 3.0, 14.0  # up to this length, a larger margin costs little time
 LEAST_LOCAL_EXCHANGE_SECONDS = 6.0
@@ -50,7 +50,7 @@ def make(
 
     Args:
         opened: The verified manifest.
-        now: Seconds after the opening.
+        now: Seconds since the round opened.
         delivery: Seconds until every member had received its roster once.
         keys: The learner's keys.
         members: Number of members of all clusters.
@@ -108,5 +108,5 @@ def contradict(first: bytes, second: bytes, *, keys: KeyRing, opened: OpenedMani
 
 
 def followed(roster: bytes, timetable: bytes) -> bytes:
-    """Returns the digest that a ready record contains: of the roster, and of the timetable if there is one."""
+    """Returns the hash by which a ready record names its signer's roster and, if there is one, its timetable."""
     return hashlib.sha256(roster + timetable).digest() if timetable else roster

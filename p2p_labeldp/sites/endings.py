@@ -15,7 +15,7 @@ Say: TypeAlias = Callable[[str], None]
 
 
 class Exit(IntEnum):
-    """Exit statuses. As for every command, 2 is invalid input."""
+    """Exit statuses of a site or learner in a study. As for every command, 2 means invalid input."""
 
     REPORTED = 0
     FAULT = 1
@@ -33,7 +33,7 @@ class Ending(msgspec.Struct, frozen=True):
 
 
 def counted(number: int, thing: str) -> str:
-    """Returns ``1 row`` or ``2 rows``."""
+    """Returns a number with its noun in singular or plural, such as ``1 row`` or ``2 rows``."""
     return f"{number} {thing}{'' if number == 1 else 's'}"
 
 
@@ -61,7 +61,7 @@ class Changes:
         self.lines: tuple[str, ...] = ()
 
     def __call__(self, *lines: str) -> None:
-        """Shows the lines if they are new."""
+        """Shows the lines unless they equal those of the previous call."""
         if lines != self.lines:
             self.lines = lines
             for line in lines:

@@ -87,7 +87,7 @@ def study_in(text: str) -> Study:
 
 
 def sign(description: str, added: Added, keys: Keys) -> str:
-    """Returns the text of an invitation."""
+    """Returns the text of an invitation: the study's description, the table ``[added]`` and the office's signature."""
     values = (f"{key} = {json.dumps(value)}" for key, value in msgspec.structs.asdict(added).items())
     text = "\n".join([description.rstrip(), "", "[added]", *values])
     return f'{text}{_SIGNATURE}{keys.sign(KIND, text.encode())[:OVERHEAD_BYTES].hex()}"\n'

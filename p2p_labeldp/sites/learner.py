@@ -1,4 +1,4 @@
-"""The learner of a study: runs the lobby, opens rounds, forwards votes and collects reports. It only answers calls."""
+"""The learner of a study: runs the lobby, opens rounds, forwards votes and collects reports. It never calls a site."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ from p2p_labeldp.sites.saved import Saved
 from p2p_labeldp.sites.site_list import ForkedList, SiteList, open_application
 from p2p_labeldp.sites.votes import Vote
 
-LATE_PHASES = 6  # for the last members to come back with their reports; an hour by default
+LATE_PHASES = 6  # phase lengths that the learner waits for the reports of the last sites; an hour by default
 MAX_APPLICATIONS = 1024  # anyone with the invitation can apply; the oldest is dropped, and sites repeat theirs
 
 
@@ -78,7 +78,7 @@ class Learner:
         self._store = store
         self._show = Changes(say)
         self._applications: dict[bytes, Apply] = {}
-        self._notified: set[bytes] = set()  # sites outside the round that know that there is no further one
+        self._notified: set[bytes] = set()  # sites outside the round that were told that no further round follows
         self._fault: OSError | None = None
         before = self.progress.now
         if before.saved_in:

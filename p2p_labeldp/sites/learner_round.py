@@ -21,7 +21,7 @@ from p2p_labeldp.sites.opening import Round
 
 
 def begin(opening: Opening, agreed: Round, secret: bytes, store: Store) -> None:
-    """Stores a new round with the secret of its key. This erases the round before."""
+    """Stores a new round with the secret of its key. This erases the previous round."""
     members = agreed.line_up.rosters
     signed = (SignedRoster(one, roster, (0,) * len(members[one]), ()) for one, roster in agreed.rosters.items())
     store(OpenedWith(peer="learner", manifest=opening.manifest, round_secret=secret))
@@ -53,7 +53,7 @@ class LearnerRound:
 
     @property
     def elapsed(self) -> float:
-        """Seconds since the opening."""
+        """Seconds since the round opened."""
         return max(time.time() - self.agreed.opened.manifest.opened, 0.0)
 
     def accept(self, peer: bytes, report: bytes) -> bytes:

@@ -1,4 +1,4 @@
-"""Letters: messages between sites, signed, padded and sealed. They are the same directly and through a relay.
+"""Letters: messages between sites, signed, padded and sealed. Direct and relayed letters have one format.
 
 A request is sealed for the key in the recipient's application. It names a new key for its reply, which the sender drops
 afterwards. So a recorded reply, which can have a sealed label in it, cannot be opened with keys that are stolen later.
@@ -16,7 +16,10 @@ BLOCK_BYTES = 2048  # label requests, probes and their replies all have one bloc
 
 
 class Letter(Record, frozen=True):
-    """A request for the site ``to``. In a reply, ``to`` and ``reply_key`` are both the request's ``reply_key``."""
+    """A message between sites. A request has the recipient's id in ``to``, and a one-time key for the reply.
+
+    In a reply, ``to`` and ``reply_key`` are both the request's ``reply_key``.
+    """
 
     to: Hash
     reply_key: Hash
@@ -25,7 +28,7 @@ class Letter(Record, frozen=True):
 
 
 def seal(letter: Letter, *, keys: Keys, public: bytes, study: bytes) -> bytes:
-    """Signs a letter with ``keys``, and seals it for ``public`` and the study with this digest."""
+    """Signs a letter with ``keys``, and encrypts it for the key ``public``, bound to the study's digest."""
     signed = messages.sign(letter, keys) + b"\x80"  # marks the end, as in ISO/IEC 7816-4
     return keys.seal(public, signed + bytes(-len(signed) % BLOCK_BYTES), info=box_info("letter", study))
 

@@ -1,4 +1,7 @@
-"""The learner's lobby: who is present, roll calls, and the start rule. It has no I/O; times are Unix seconds."""
+"""The learner's lobby: tracks waiting sites, has them test their connections, and decides when a round starts.
+
+It has no I/O; times are Unix seconds.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +63,7 @@ class Lobby:
     def __init__(self, sites: SiteList) -> None:
         self.sites = sites
         self.visits: dict[bytes, Visit] = {}
-        self.call = b""  # the running roll call
+        self.call = b""  # nonce of the running roll call; empty if there is none
         self.reaches: dict[bytes, bytes] = {}  # signed answers to it
         self.last: LineUp | None = None  # result of the last roll call
         self._repeat_from = math.inf  # after a void round, ``least`` sites are enough from this time on
@@ -74,7 +77,7 @@ class Lobby:
         self.sites, self.call, self._next_call = sites, b"", now + CALL_PULSES * self._study.pulse
 
     def repeat(self, now: float) -> None:
-        """Reopens the lobby after a void round. Missing sites have the length of one phase to come back."""
+        """Reopens the lobby after the sites voted to repeat a round. Missing sites get one phase length to return."""
         self._next_call, self._repeat_from = now + CALL_PULSES * self._study.pulse, now + self._study.phase_seconds
 
     def hear(self, site: bytes, hello: Hello, now: float) -> None:
@@ -94,7 +97,7 @@ class Lobby:
         return {site for site, visit in self.visits.items() if visit.at >= since and site in self.sites.sites}
 
     def present(self, now: float) -> set[bytes]:
-        """Returns the sites that could take part now."""
+        """Returns the admitted sites that sent a message recently and whose clock agrees with the learner's."""
         return {site for site in self.seen(now) if not wrong_clock(self.visits[site].ahead)}
 
     def tick(self, now: float) -> LineUp | None:
@@ -117,7 +120,7 @@ class Lobby:
         return self.last if enough and whole and now <= study.last_start else None
 
     def headline(self, now: float) -> str:
-        """Returns how many sites are present, and the start rule."""
+        """Returns a status line: how many sites are present, and how many a round needs to start."""
         start = self._study.start
         line = f"{len(self.present(now))} of {len(self._study.sites)} sites present; start with {start.enough}"
         at = min([self._repeat_from, *(at.timestamp() for at in start.latest if at.timestamp() > now)])

@@ -58,7 +58,7 @@ class Opening(Record, frozen=True):
 
 
 class Apply(Record, frozen=True):
-    """A site's signed application, and the code by which the office asks for it."""
+    """A site's signed application to join the study, and the short code by which the study's office looks it up."""
 
     application: Small
     code: Word
@@ -107,7 +107,7 @@ class Status(Record, frozen=True):
 
 
 class Cast(Record, frozen=True):
-    """A site's signed vote."""
+    """A site's signed vote on whether to send the reports of a round."""
 
     vote: RecordBytes
 
@@ -119,7 +119,7 @@ class Decision(Record, frozen=True):
 
 
 class Carry(Record, frozen=True):
-    """A message of the peers' protocol, with the ids of both peers."""
+    """Wraps a peer's message to another peer or the learner, with the ids of sender and recipient."""
 
     sender: Hash
     recipient: Hash
@@ -127,7 +127,7 @@ class Carry(Record, frozen=True):
 
 
 class Leave(Record, frozen=True):
-    """Says that a site sends nothing more."""
+    """Tells the learner that this site has finished and will send nothing more."""
 
 
 class Ping(Record, frozen=True):
@@ -156,7 +156,7 @@ class Peers(Record, frozen=True):
 
 
 class Forward(Record, frozen=True):
-    """A letter for the site with the id ``to``."""
+    """Asks a relay to pass an encrypted message (``letter``) to the site with the id ``to``."""
 
     to: Hash
     letter: bytes
@@ -170,13 +170,13 @@ class Fetch(Record, frozen=True):
 
 
 class Mail(Record, frozen=True):
-    """Reply to ``Fetch``: pairs of a ticket and a letter. The reply to a letter must name its ticket."""
+    """Reply to ``Fetch``: encrypted messages from other sites, each with a random ticket that its reply must name."""
 
     letters: Batch
 
 
 class Data(Record, frozen=True):
-    """Bytes of a reply."""
+    """Reply to ``Carry`` or ``Forward``, with the recipient's encoded reply. Empty as a reply to ``Leave``."""
 
     body: bytes = b""
 

@@ -85,8 +85,8 @@ async def enter(
 ) -> SiteList:
     """Adds an entry to the site list, and sends the list to the learner. An empty application removes the site.
 
-    The list is saved next to the key first. Otherwise a learner could show an old list, and so make the office sign two
-    lists that contradict each other.
+    The list is saved next to the office's key file before it is sent. Otherwise a learner could show an old list, and
+    so make the office sign two lists that contradict each other.
     """
     sites = sites.newest((await learner.ask(Listed(), Listed)).sites)
     sites = _signed(name, application, sites, key_file, keys)

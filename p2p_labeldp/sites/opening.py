@@ -1,4 +1,4 @@
-"""The opening of a round. The learner chooses only its time and its key.
+"""Signs and verifies the announcement (*opening*) of a round. The learner chooses only the round's time and key.
 
 Manifest and rosters follow from the invitation and the roll call. A site computes them again and compares. The
 manifest's nonce is a hash of the member sites, so all sites of one round count the votes of the same sites. Phases
@@ -28,8 +28,10 @@ PERIODS_A_PHASE = 16  # gossip periods in a phase; about six bring all records t
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Round:
-    """A verified opening. ``rosters`` has the signed roster of each cluster, ``reaches`` each site's roll call
-    answer."""
+    """A round of a study, after its announcement has been verified.
+
+    ``rosters`` has the signed roster of each cluster. ``reaches`` has each site's list of the sites that it reached.
+    """
 
     opened: OpenedManifest
     line_up: LineUp
@@ -38,14 +40,14 @@ class Round:
 
 
 def sign(line_up: LineUp, reaches: tuple[bytes, ...], *, keys: Keys, round_key: bytes, now: float) -> Opening:
-    """Opens a round at ``now``, Unix seconds."""
+    """Signs the manifest and rosters of a round that opens at ``now``, Unix seconds."""
     manifest = manifests.sign(_manifest(line_up, round_key, now), keys)
     planned = _rosters(line_up, hashlib.sha256(manifest).digest())
     return Opening(manifest, tuple(keys.sign(rosters.KIND, messages.encode(one)) for one in planned), reaches)
 
 
 def verify(opening: Opening, sites: SiteList, keys: Keys) -> Round:
-    """Checks an opening against the invitation and the site list, or an earlier version of that list.
+    """Checks a round's announcement against the invitation and the site list, or an earlier version of that list.
 
     Raises:
         RemoteProtocolError: A signature is invalid, or the round is not the one that follows from the roll call.

@@ -1,8 +1,8 @@
 """The relay: passes sealed letters between admitted sites, so that a site needs only outgoing connections.
 
-Each site keeps a request for its letters open, and sends the replies with the next one. A sender gets the reply in the
-request that brought the letter. The relay only answers calls and stores nothing, so it can restart at any time. It sees
-which sites exchange letters, when, and their padded lengths. Together with the learner's view, that can show whose
+Each site long-polls the relay for its letters, and sends its replies with the next poll. A sender's request stays open
+until the relay can return the reply. The relay only answers calls and stores nothing, so it can restart at any time. It
+sees which sites exchange letters, when, and their padded lengths. Together with the learner's view, that can show whose
 label is in which report.
 """
 
@@ -24,7 +24,7 @@ from p2p_labeldp.sites.services import ANSWER_SECONDS, CONNECTIONS
 from p2p_labeldp.sites.site_list import ForkedList, SiteList
 
 FETCH_SECONDS = 25.0  # proxies often close a silent connection after 30 s
-BATCH_BYTES = 1_000_000  # of the letters in one message, and of those that one sender has waiting
+BATCH_BYTES = 1_000_000  # limit for the letters in one message, and for those that one sender has waiting
 SITE_RATE = Rate(per_second=200.0, burst=4000.0)  # each of 200 rows sends about ten messages at a time
 TOTAL_RATE = Rate(per_second=2000.0, burst=20_000.0)
 NONCES = 1 << 18  # enough for the total rate
@@ -34,12 +34,12 @@ NONCES = 1 << 18  # enough for the total rate
 class _Mailbox:
     letters: dict[bytes, bytes] = field(default_factory=dict)  # not fetched yet, by ticket
     replies: dict[bytes, asyncio.Future[bytes]] = field(default_factory=dict)
-    news: asyncio.Event = field(default_factory=asyncio.Event)  # of the site's latest request
+    news: asyncio.Event = field(default_factory=asyncio.Event)  # wakes the site's latest request
     there_until: float = 0.0
 
 
 class Relay:
-    """Relay of one study. Start ``server`` to run it."""
+    """Passes encrypted messages between the sites of one study. Start ``server`` to run it."""
 
     def __init__(self, invitation: Invitation, keys: Keys) -> None:
         self.server = HttpServer(

@@ -29,7 +29,7 @@ from p2p_labeldp.sites.study import MAX_SITES
 
 
 class Direct(IntEnum):
-    """Result of a direct call."""
+    """Result of one site's attempt to reach another site without a relay."""
 
     ANSWERED = 0
     NO_PORT = 1
@@ -71,13 +71,13 @@ class Reach(Record, frozen=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LineUp:
-    """Result of a roll call.
+    """Sites and rosters of a round, as determined by a roll call, in which all sites try to reach each other.
 
     Args:
-        sites: The site list that it is about.
+        sites: The site list that the roll call used.
         members: Sites with a row in a roster.
         rosters: Sorted ids of peers, by cluster.
-        left_out: Sites that answered and are no members, each with the reason.
+        left_out: Sites that answered and are not members, each with the reason.
         relayed: Members that have an address and that most sites reach only through a relay, each with the reason.
         unexplained: Waiting sites that a member reached, and whose answer is missing.
     """
@@ -91,7 +91,10 @@ class LineUp:
 
 
 def open_reaches(envelopes: Iterable[bytes], sites: SiteList, call: bytes) -> dict[bytes, Reach]:
-    """Returns answers by site. Raises ``RemoteProtocolError`` unless all are about this list and roll call."""
+    """Verifies the sites' signed answers to a roll call, and returns them by site id.
+
+    Raises ``RemoteProtocolError`` unless all belong to this site list and to the roll call with the nonce ``call``.
+    """
     found = dict(messages.verify(envelope, Reach) for envelope in envelopes)
     expected = (call, sites.number, sites.digest, len(sites.sites))
     for signer, one in found.items():

@@ -44,7 +44,7 @@ class Routes:
     Args:
         keys: The site's keys.
         sites: Returns the current site list.
-        answer: Returns the reply to a message of the admitted site with this id.
+        answer: Gets the id of an admitted site and its message, and returns the reply.
         client: Makes direct calls.
         relays: The invitation's relays.
     """
@@ -142,7 +142,7 @@ class Routes:
         return letters.seal(reply, keys=self._keys, public=letter.reply_key, study=sites.invitation.digest)
 
     async def fetch(self, client: ServiceClient) -> None:
-        """Answers the letters that arrive at a relay, until it is cancelled."""
+        """Polls a relay for messages to this site and answers them, until the task is cancelled."""
         replies: dict[bytes, bytes] = {}
         published = False
         while True:

@@ -31,7 +31,7 @@ class Saved(Generic[S]):
         self._path = path
 
     def change(self, **fields: Any) -> None:
-        """Replaces fields of the value, or raises ``OSError``."""
+        """Replaces fields of the saved value, first on disk and then in memory. Raises ``OSError`` if writing fails."""
         changed = msgspec.structs.replace(self.now, **fields)
         durable_files.replace(self._path, msgspec.json.encode(changed))
         self.now = changed

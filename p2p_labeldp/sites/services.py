@@ -32,10 +32,10 @@ FAILURES = (TransportError, RemoteProtocolError)
 
 
 class ServiceClient(HttpClient):
-    """Client of one service. Use it with ``async with``. Certificates are checked against the system's authorities.
+    """Client for the learner or a relay. Use it with ``async with``. It trusts the system's certificate authorities.
 
     If the service refuses this computer's time, requests are signed with the service's time from then on. So a site
-    with a wrong clock can still say so, and the lobby can name it.
+    with a wrong clock can still reach the learner, which then reports the wrong clock.
 
     Raises:
         ConfigurationError: The environment names a proxy that cannot be used.

@@ -1,7 +1,7 @@
 """Runs one site of a study: it applies, waits in the lobby, takes part in a round, votes and sends its reports.
 
-After a void round the site returns to the lobby. Each step is on disk before the next begins, so the same command
-continues after a crash or a signal.
+If the sites vote to repeat the round, the site returns to the lobby. Each step is on disk before the next begins, so
+the same command continues after a crash or a signal.
 """
 
 from __future__ import annotations

@@ -31,7 +31,11 @@ class ForkedList(PrivacyError):
 
 
 class Application(Record, frozen=True):
-    """A site: its key for letters, its open port if it has one, and the id and cluster of each row's peer."""
+    """A site's request to join a study.
+
+    It has the site's public encryption key, its address if it has an open port, and the id and cluster of each row's
+    peer.
+    """
 
     study: Hash
     name: Name
@@ -91,7 +95,7 @@ class SiteList:
 
     @cached_property
     def site_of(self) -> dict[bytes, bytes]:
-        """Id of each peer's site."""
+        """Maps the id of each peer to the id of its site."""
         return {peer: site for site, application in self.sites.items() for peer, _ in application.peers}
 
     def names(self, ids: set[bytes] | frozenset[bytes]) -> str:

@@ -20,8 +20,8 @@ from p2p_labeldp.sites.services import FAILURES, ServiceClient
 from p2p_labeldp.sites.site_list import Application
 from p2p_labeldp.sites.site_state import SiteState
 
-FRESH_SECONDS = 300.0  # from a site's answer to the opening; a roll call takes less
-ROW_BYTES, MEMBER_BYTES = 1 << 19, 1024  # generous disk space for a row's round, and in it for each other row
+FRESH_SECONDS = 300.0  # longest time between a site's roll call answer and the round's start; a roll call takes less
+ROW_BYTES, MEMBER_BYTES = 1 << 19, 1024  # generous disk space per state file: a base, plus an amount per study row
 
 
 class SiteLobby:
@@ -43,13 +43,13 @@ class SiteLobby:
         self._why = "this site had no contact with the learner"
 
     def pong(self, ping: Ping) -> Pong:
-        """Answers the call of another site."""
+        """Tells another site whether this site waits in the lobby, and sends the site list if theirs differs."""
         sites = self._state.sites
         waiting = time.monotonic() - self._heard < absent_after(self._study)
         return Pong(waiting, b"" if ping.digest == sites.digest else sites.envelope)
 
     async def wait(self) -> str | None:
-        """Returns None when the site has entered a round, or the reason why there will be none for it.
+        """Waits until the site enters a round, and returns None. If no round will include the site, returns why.
 
         Raises:
             PrivacyError: The office or the learner broke a rule.

@@ -133,7 +133,7 @@ class SiteRound:
         return Peers(tuple((entry.content.cluster, entry.envelope) for entry in own if entry is not None))
 
     def trouble(self) -> str:
-        """Returns why peers cannot report, after ``exchange``. The text names no selected member."""
+        """Returns why peers cannot report, after ``exchange``. The text hides whose label a peer requested."""
         line_up, silent = self.agreed.line_up, set()
         for peer in self._peers.values():
             if peer.outcome is None:
@@ -175,13 +175,13 @@ class SiteRound:
             return No("the site cannot store its state")
 
     async def report(self, deliver: Callable[[Carry], Awaitable[AnyMessage]]) -> int:
-        """Sends the reports, and returns how many rows have a receipt. Call it only after a vote for sending.
+        """Sends the reports, and returns how many rows have a receipt. Call it only if the sites voted to send them.
 
         Each peer is restored from its log, at the report deadline, so that it sends at once. Reports leave in the order
-        of the rows, and their times depend on no selection.
+        of the rows, and their times do not depend on whose label a peer requested.
 
         Args:
-            deliver: Returns the learner's final reply.
+            deliver: Sends a report to the learner, with retries, and returns the final reply.
         """
         opened, receipts = self.agreed.opened, 0
         now = opened.manifest.deadlines.report

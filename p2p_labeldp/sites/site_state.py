@@ -4,7 +4,8 @@
     row-N.state     ledger, round and receipt of the peer of row N, as for ``peer``
     progress.json   site list, current round, vote, and the proofs of void rounds
 
-The ledgers allow a flipped label in several rounds. The site checks with ``spent`` that all earlier rounds were void.
+The ledgers allow a flipped label in several rounds. The site checks with ``spent`` that all earlier rounds were *void*:
+the sites voted not to send their reports.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ PROGRESS = "progress.json"
 
 
 class Progress(msgspec.Struct, frozen=True, kw_only=True):
-    """Content of ``progress.json``."""
+    """A site's progress in a study, saved in ``progress.json`` so that it can resume after a restart."""
 
     study: bytes = b""
     """Digest of the invitation whose code the user has typed."""
@@ -60,7 +61,7 @@ class Progress(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Row:
-    """One row and its peer."""
+    """One row of a site's table, with the keys, randomness and state file of the peer that represents it."""
 
     example: Example
     cluster: int
@@ -75,7 +76,7 @@ class Row:
 
 @dataclass(slots=True, kw_only=True)
 class SiteState:
-    """An open state directory."""
+    """A site's keys, rows and progress, loaded from its locked state directory."""
 
     directory: Path
     keys: Keys
@@ -91,7 +92,7 @@ class SiteState:
             self.sites = newest
 
     def spent(self) -> int:
-        """Returns the number of labels that were exchanged in a round that is not known to be void."""
+        """Returns how many labels were exchanged in a round, ignoring rounds that the sites voted not to report."""
         return sum(bool(row.rounds() - self.progress.now.void.keys()) for row in self.rows)
 
     def attempts(self) -> int:

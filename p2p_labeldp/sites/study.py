@@ -18,7 +18,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.protocol.address import parse_place
 
 MAX_SITES = 64  # a roll call has a call for each pair of sites
-MAX_ROWS = 200  # of a site; each row keeps two files open, and 1,024 is a common limit
+MAX_ROWS = 200  # per site; each row keeps two files open, and 1,024 is a common limit
 MAX_CLUSTERS = 100
 MAX_FEATURES = 200  # so that the centres of all clusters fit into one message
 PULSES_A_PHASE = 10
@@ -32,7 +32,7 @@ class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
 
 
 class Service(Part, frozen=True, kw_only=True):
-    """The learner or a relay."""
+    """Address, id and operator of a study's learner or of a relay."""
 
     address: Annotated[str, Meta(max_length=300)]
     """``https://HOST:PORT`` or ``http://HOST:PORT``."""
@@ -163,12 +163,12 @@ class Study(Part, frozen=True, kw_only=True):
 
     @property
     def pulse(self) -> float:
-        """Seconds between two messages of a site to the learner."""
+        """Seconds between two heartbeats that a site sends to the learner."""
         return min(self.phase_seconds / PULSES_A_PHASE, LONGEST_PULSE_SECONDS)
 
     @property
     def last_start(self) -> float:
-        """End of the last day, Unix seconds."""
+        """Latest time at which a round can start: the end of ``last_day`` (UTC), in Unix seconds."""
         return datetime.combine(self.last_day, time.max, UTC).timestamp()
 
     @property

@@ -1,4 +1,4 @@
-"""Reads the columns that a study asks for from a table. No message contains a label."""
+"""Reads the columns that a study asks for from a table. Error messages never contain a label."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
 
 
 def features_of(rows: Rows, study: Study, decimal: str | None = None) -> npt.NDArray[np.float64]:
-    """Returns the features, shape (n, d).
+    """Returns the study's feature columns from a table, as an array of shape (rows, features).
 
     Raises:
         ConfigurationError: A column is missing, or a cell has no number in the range of its feature.

@@ -2,13 +2,13 @@
 
 After the closing phase each of the n sites of a round signs one vote, for or against sending the reports. It is on disk
 before it is sent. A site sends reports only when it has seen more than n/2 votes for. It uses its labels in another
-round only when it has seen at least n/2 votes against: the round is then *void*. It keeps its flipped labels, and
+round only when it has seen at least n/2 votes against: the round is then *void*. The site keeps its flipped labels, and
 selects members anew. It exchanges a label in at most A rounds, the study's ``attempts``.
 
 Claim. Let sites follow the protocol, and let each roster alone have (epsilon, delta/A) against the learner. Then the
 whole study has (epsilon, delta) against the learner, also if it hides votes or causes void rounds.
 
-1. No round is void and has a report: that would take more than n votes. So a label is behind reports of one round.
+1. A void round has no report: that would take more than n votes. So a label affects the reports of only one round.
 2. Of a void round the learner sees only votes. They depend on faults and on selections, and not on labels or flips.
    The next round has another id and so independent selections. Given all that the learner saw before it, each round
    therefore has the distribution of a first round.
@@ -19,7 +19,7 @@ whole study has (epsilon, delta) against the learner, also if it hides votes or 
    neighbouring labels. Views without reports are equally probable under both. The sum over j gives the claim.
 
 The factor A cannot be dropped: each attempt is another chance that enough members hold an answer although some were
-silent. ``tests/sites/test_votes.py`` enumerates both for small rosters.
+silent. ``tests/sites/test_votes.py`` checks this and the claim by enumeration for small rosters.
 
 A site that signs both votes for a malicious learner can break step 1. Against such a site and the learner together,
 only the local epsilon is guaranteed anyway. It still holds, because a label is flipped once.
@@ -36,7 +36,7 @@ from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.messages import Record
 from p2p_labeldp.sites.study import Study
 
-PLANNED_SIZES = 45  # above the minimum; larger rosters need fewer flips, and every site checks the real size
+PLANNED_SIZES = 45  # sizes above the minimum to plan for; larger rosters need fewer flips; sites check the real size
 
 
 class Vote(Record, frozen=True):
@@ -55,7 +55,10 @@ def open_votes(envelopes: Iterable[bytes], round_id: bytes, members: frozenset[b
 
 
 def decision(votes: Iterable[bool], sites: int) -> bool | None:
-    """Returns True if the reports are sent, False if the round is void, and None while votes are missing."""
+    """Returns True if a majority of sites voted to send the reports, False if at least half voted against.
+
+    Returns None while the vote is undecided.
+    """
     cast = list(votes)
     if 2 * cast.count(True) > sites:
         return True

@@ -34,7 +34,7 @@ from p2p_labeldp.network.http.conventions import CONTENT_TYPE, MAX_BODY_BYTES, R
 from p2p_labeldp.network.http.posting import Unreadable
 from p2p_labeldp.protocol.address import Address, authority, format_address
 
-MAX_CLIENT_CONNECTIONS = 64  # of a process, which may send to thousands of peers
+MAX_CLIENT_CONNECTIONS = 64  # per process, which may send to thousands of peers
 MAX_CONNECTIONS_TO_ONE = 16
 
 _WORD = re.compile("[a-z_]{1,40}( [0-9.]{1,20})?")
@@ -44,7 +44,7 @@ class Refused(RemoteProtocolError):
     """The addressed peer refused the request in a signed response.
 
     Args:
-        word: The server's reason; ``server`` lists them.
+        word: The server's reason, such as ``replayed``. The module ``server`` lists all reasons.
         status: HTTP status of the response.
     """
 
@@ -93,7 +93,7 @@ class HttpClient:
         self._proxy = proxy
         self._connections = ConnectionLimit(in_all=max_connections, to_one=to_one, apart=apart)
         self._keep_alive = keep_alive
-        # The session under True keeps its connections. Each is created at its first use, in the running loop.
+        # Sessions with (True) and without keep-alive. Each is created at its first use, in the running loop.
         self._sessions: dict[bool, aiohttp.ClientSession] = {}
 
     async def __aenter__(self) -> Self:
@@ -111,7 +111,7 @@ class HttpClient:
         Args:
             key: Signs the request.
             to: Id and address of the peer. Only a response signed by this peer counts.
-            body: At most ``MAX_BODY_BYTES``.
+            body: The encoded message, at most ``MAX_BODY_BYTES``.
             timeout: Seconds for the response. The wait for a free connection has its own timeout of the same length,
                 because otherwise a busy process would give up requests that it has just sent.
 
@@ -119,7 +119,7 @@ class HttpClient:
             DeadlineExceeded: No response in time.
             PeerUnreachable: No response that verifies, or a signed status 5xx or 429. Trying again later may help.
             ClockSkew: The peer's clock differs too much from ours.
-            Refused: Another signed refusal.
+            Refused: The peer signed a refusal for any other reason.
             LocalProtocolError: ``body`` is too long.
         """
         if len(body) > MAX_BODY_BYTES:
@@ -201,7 +201,7 @@ def _seconds(text: str) -> float:
 class TrafficCount:
     """Messages and bytes that a client or a server has sent and received.
 
-    Bytes are those of bodies. The header of a message has about 900 more.
+    Only the bytes of HTTP bodies are counted. The header of a message adds about 900 bytes.
     """
 
     messages_sent: int = 0

@@ -1,4 +1,4 @@
-"""Server side of one HTTP connection: aiohttp's, with the limits that aiohttp does not have."""
+"""Server side of one HTTP connection. Adds limits that aiohttp's request handler lacks."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from aiohttp import web
 from p2p_labeldp.network.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS
 
 READ_BYTES = 1 << 15  # aiohttp stops reading a body when twice as much waits for the handler
-LINGER_SECONDS = 0.5  # a client that is refused can go on sending, and then read why; closed at once, it could not
+LINGER_SECONDS = 0.5  # delay before closing, so that a refused client can finish sending and read the reason
 
 
 class Owner(Protocol):
@@ -24,11 +24,11 @@ class Owner(Protocol):
         ...
 
     def gone(self, connection: Connection) -> None:
-        """An admitted connection has ended."""
+        """Stops counting a connection that has ended."""
         ...
 
     def answered(self, connection: Connection) -> None:
-        """The client has its response, and can send another request."""
+        """Called when a response is sent, so the connection can wait for another request."""
         ...
 
     def refuse_invalid(self) -> web.Response:
@@ -65,7 +65,7 @@ class Connection(web.RequestHandler):
         )
         self._owner = owner
         self._unread: asyncio.TimerHandle | None = None
-        self.address = b""  # whose connection it is
+        self.address = b""  # the client's IPv4 address or IPv6 prefix
 
     def hang_up(self) -> None:
         """Closes the connection at once. What was not sent yet is lost."""
@@ -75,8 +75,8 @@ class Connection(web.RequestHandler):
             transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Called by the event loop."""
-        plain = cast(asyncio.Transport, transport)  # uvloop's transports only look like it
+        """Registers a new connection with the server, or aborts it if the server does not admit it."""
+        plain = cast(asyncio.Transport, transport)  # uvloop's transports have this interface, but are not subclasses
         self.address = _network_of(plain.get_extra_info("peername"))
         if not self._owner.admit(self):
             self.force_close()
@@ -86,7 +86,7 @@ class Connection(web.RequestHandler):
         super().connection_made(transport)
 
     def connection_lost(self, exc: BaseException | None) -> None:
-        """Called by the event loop."""
+        """Cancels the write timeout, and tells the server that the connection has ended."""
         self._stop_timer()
         super().connection_lost(exc)
         self._owner.gone(self)
@@ -109,7 +109,7 @@ class Connection(web.RequestHandler):
     async def finish_response(
         self, request: web.BaseRequest, resp: web.StreamResponse, start_time: float | None
     ) -> tuple[web.StreamResponse, bool]:
-        """Called by aiohttp with the handler's response."""
+        """Sends the handler's response, and then tells the server that the request is answered."""
         try:
             return await super().finish_response(request, resp, start_time)
         finally:
@@ -122,7 +122,7 @@ class Connection(web.RequestHandler):
         exc: BaseException | None = None,
         message: str | None = None,
     ) -> web.StreamResponse:
-        """Called by aiohttp for bytes that are not HTTP. The handler itself raises nothing."""
+        """Refuses bytes that are not HTTP. aiohttp reports no other errors here, because our handler never raises."""
         return self._owner.refuse_invalid()
 
 

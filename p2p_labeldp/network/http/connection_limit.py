@@ -23,7 +23,7 @@ class _Queue:
 
 
 class ConnectionLimit:
-    """Grants connections in order of arrival, within a limit in total and one per address.
+    """Grants connections in order of arrival, subject to a total limit and a limit per address.
 
     The limit per address keeps a slow or popular address from taking all connections. Both limits are checked together:
     a request that waits for its address takes no connection from requests to other addresses, and a popular address

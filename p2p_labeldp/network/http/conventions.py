@@ -13,7 +13,7 @@ USER_AGENT = "p2p-labeldp/2"  # with the version of the protocol
 TOO_MANY = 429  # Too Many Requests (RFC 6585, section 4)
 
 MAX_BODY_BYTES = 1 << 20
-MAX_FIELD_BYTES = 1024  # of a name or a value; our longest value has 370
+MAX_FIELD_BYTES = 1024  # longest name or value of a header field; our longest value has 370 bytes
 MAX_FIELDS = 32  # our requests have 9
 
 # Fields that we read. If one is repeated, a proxy and we could each use another value. Other fields can be repeated.
@@ -50,9 +50,9 @@ def repeated_field(fields: CIMultiDictProxy[str]) -> str | None:
 
 
 def is_of_first_release(fields: Sequence[tuple[bytes, bytes]]) -> bool:
-    """Whether a request with these raw fields comes from version 0.1.0.
+    """Whether a request with these raw header fields comes from version 0.1.0 of this package.
 
-    That version does not name itself. Unlike aiohttp, it ends its header with a field ``connection`` in lower case.
+    That version sends no User-Agent. Unlike aiohttp, it ends its header with a field ``connection`` in lower case.
     """
     return fields[-1] == (b"connection", b"close") and all(name.lower() != b"user-agent" for name, _ in fields)
 

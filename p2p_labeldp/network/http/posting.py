@@ -16,13 +16,13 @@ from p2p_labeldp.errors import RemoteProtocolError
 from p2p_labeldp.network.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS, is_encoded, repeated_field
 
 CACHED_URLS = 1 << 12
-IDLE_SECONDS = 2.0  # of a kept connection; much less than the time after which the server closes it
+IDLE_SECONDS = 2.0  # how long an unused connection stays open; much less than the server's timeout
 
 _IP_BIND_ADDRESS_NO_PORT = 24  # Linux; the socket module has this name since Python 3.12
 
 
 class Unreadable(RemoteProtocolError):
-    """The response is not one that we accept, or there is none."""
+    """There was no valid HTTP response, or it had a repeated header field or an encoded or too long body."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,8 +82,8 @@ async def post(
     Args:
         host: Name or address of the server.
         port: Port of the server.
-        path: Printable ASCII without spaces.
-        fields: Header fields, with ``host``. The length of the body is added here.
+        path: Path of the URL, in printable ASCII without spaces.
+        fields: Header fields, including ``host``. The length of the body is added here.
         body: Body of the request.
         longest: Maximum number of bytes in the response's body.
         local_host: Address to connect from. Used only without ``session``.

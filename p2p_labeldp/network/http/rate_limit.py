@@ -39,7 +39,7 @@ class Rate:
 
 
 class Limiter:
-    """One bucket for each key.
+    """Rate limiter with one token bucket for each key, for example for each sender.
 
     Args:
         rate: Rate of each bucket.

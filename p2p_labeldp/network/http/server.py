@@ -1,9 +1,9 @@
 """Receives signed requests, checks them, calls a handler and signs the responses.
 
 A request is checked in this order, each step before the work of the next: number of connections, time for the header,
-size and number of its fields, repeated fields, rate of all requests, path, method, content type, no encodings, declared
+size and number of its fields, rate of all requests, repeated fields, path, method, content type, no encodings, declared
 length, memory for bodies, time for the body, signature, clock, nonce, rate of the sender. A refusal has a status and a
-word, and is signed like every other response:
+one-word reason, and is signed like every other response:
 
     400 malformed              not HTTP, a field that we read is repeated, or the handler could not decode the body
     401 authentication_failed  the signature does not verify; the log has the reason
@@ -71,13 +71,13 @@ from p2p_labeldp.network.http.rate_limit import Limiter, Rate
 from p2p_labeldp.network.http.tls_connection import Secured
 from p2p_labeldp.protocol.address import Handler
 
-MAX_BUFFERED_BYTES = 8 * MAX_BODY_BYTES  # of all bodies that a server is reading
+MAX_BUFFERED_BYTES = 8 * MAX_BODY_BYTES  # total size of the bodies that a server is reading
 MAX_SERVER_CONNECTIONS = 512
 READ_TIMEOUT_SECONDS = 10.0  # a member that needs longer misses its round anyway
 RECEIVE_BUFFER_BYTES = 1 << 16  # the kernel's buffer of a connection
 SHUTDOWN_SECONDS = 1.0
 BACKLOG = 1024  # at a deadline all peers connect to the learner at once
-ACCEPTED_AT_ONCE = 32  # asyncio tries so often, and reports so many errors, when no file descriptor is left
+ACCEPTED_AT_ONCE = 32  # accept calls per loop iteration; asyncio reports an error for each if descriptors run out
 NAME = "p2p-labeldp"  # for the field Server; aiohttp would send its version
 
 # Rounds of 3 to 1,000 peers with default settings need 10 requests a second of one sender in bursts of 3, and 200 a
@@ -102,11 +102,12 @@ class HttpServer:
         max_connections: Maximum number of connections, TLS handshakes included. A new connection above it replaces a
             connection with an incomplete request, from the address that has the most such connections. A learner needs
             more connections than a peer.
-        read_timeout_seconds: Time for a request's header, with the TLS handshake; again for its body; and again for the
-            client to read the response. An idle connection is closed after this time.
+        read_timeout_seconds: Timeout for each of three steps: receiving a request's header (including the TLS
+            handshake), receiving its body, and sending the response. An idle connection is closed after this time.
         nonce_capacity: Maximum number of remembered nonces (``NonceCache``).
-        sender_rate: Requests of one sender.
-        total_rate: Requests of all senders, with those that do not verify. A learner needs more than a peer.
+        sender_rate: Rate limit for each sender.
+        total_rate: Rate limit for all requests together, including those that do not verify. A learner needs a higher
+            limit than a peer.
         monotonic: Returns seconds of a clock that is never set back, for the rates.
     """
 
@@ -186,7 +187,7 @@ class HttpServer:
         await listener.wait_closed()
 
     def connection(self) -> Connection:
-        """Creates the protocol of a new connection."""
+        """Creates the asyncio protocol object that serves a new connection."""
         if self._manager is None:
             self._manager = web.Server(self._answer)  # needs the running loop
         return Connection(self, self._manager)
@@ -215,7 +216,7 @@ class HttpServer:
         return True
 
     def gone(self, connection: Connection) -> None:
-        """An admitted connection has ended."""
+        """Stops counting a connection that has ended."""
         self._connections.pop(connection, None)
         self._arrived(connection)
         if not self._connections:
@@ -229,14 +230,14 @@ class HttpServer:
             self._arriving.pop(connection.address, None)
 
     def answered(self, connection: Connection) -> None:
-        """The client has its response, and can send another request."""
+        """After a response, counts the connection as waiting for a request again, or closes it during shutdown."""
         if self._listener is None:
             connection.close()
         elif connection in self._connections:
             self._arriving.setdefault(connection.address, {})[connection] = None
 
     def refuse_invalid(self) -> web.Response:
-        """Returns the response to bytes that are not HTTP. They count for the rate of all requests."""
+        """Returns the response to bytes that are not HTTP. They count towards the total rate limit."""
         try:
             self._charge(self._everybody, b"")
         except Unfit as unfit:
@@ -373,7 +374,7 @@ class HttpServer:
 def _target(request: web.BaseRequest) -> tuple[str, str]:
     """Returns the authority and the path that a request is for (RFC 9112, section 3.2).
 
-    A target with a host, which clients send to a proxy, replaces the field Host.
+    If the request line has an absolute URL, as in requests to a proxy, its host overrides the Host header.
     """
     if request.raw_path.startswith("/"):
         return request.headers.get("host", ""), request.raw_path

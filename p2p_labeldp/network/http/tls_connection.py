@@ -1,8 +1,9 @@
 """TLS for server connections, with limits that also apply to the handshake.
 
 asyncio's own TLS reports a connection to the server only after the handshake, and waits for the client when it closes.
-Clients that do neither could hold any number of connections. Here the server counts a connection before its handshake,
-and closes it as soon as everything is sent (RFC 8446, section 6.1, lets each side close on its own).
+Clients that never finish the handshake, or never close their side, could hold any number of connections. Here the
+server counts a connection before its handshake, and closes it as soon as everything is sent (RFC 8446, section 6.1,
+lets each side close on its own).
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ class Secured(asyncio.Protocol):
     """Decrypts what a transport receives for an inner protocol, and encrypts what this protocol sends.
 
     Args:
-        inner: Gets the connection before the handshake.
+        inner: Protocol that handles the plaintext. Its ``connection_made`` is called before the handshake.
         tls: Context of the server.
     """
 
@@ -85,7 +86,7 @@ class Secured(asyncio.Protocol):
 
 
 class _Sealed(asyncio.Transport):
-    """The transport that the inner protocol uses."""
+    """Transport that encrypts everything written to it with TLS."""
 
     def __init__(self, secured: Secured, plain: asyncio.Transport) -> None:
         super().__init__()

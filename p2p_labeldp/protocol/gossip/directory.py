@@ -1,9 +1,9 @@
 """Directory of a peer: the signed records of its own cluster, and a few contacts in other clusters.
 
 A new peer knows only a few first contacts (``id@host:port``). Each peer that it asks remembers its address, and names a
-few other peers: members of the new peer's cluster, and peers that may know more of them. Of each kind, one is nearest
-to the rendezvous point of that cluster, so that new members find each other there. Another one is random, so that
-attackers cannot block all paths by choosing their ids.
+few other peers: members of the new peer's cluster, and peers that may know more of them. In both groups, one peer is
+the nearest to the rendezvous point of that cluster, so that new members find each other there. A second peer is random,
+so that attackers cannot block all paths by choosing their ids.
 
 A contact is only an address. The peer there proves its id when it replies, and its record is verified. Records are only
 sent within their cluster, and there is no list of all peers.
@@ -27,9 +27,9 @@ from p2p_labeldp.protocol.gossip.rendezvous import meeting_point, nearest_first
 from p2p_labeldp.protocol.messages import Cluster, Contact, Digest, Hash, Host, Offer, Place, Port
 
 KIND = "peer"
-OWN = 2  # named members of the asking peer's cluster: the one nearest to its rendezvous point, and a random one
-NEAR = 1  # named peers of other clusters: nearest to that rendezvous point
-FAR = 1  # and random ones; without these, parts of a cluster find each other late or never
+OWN = 2  # members of the asker's cluster that a reply names: the nearest to its rendezvous point, and a random one
+NEAR = 1  # peers of other clusters that a reply names because they are nearest to that rendezvous point
+FAR = 1  # random peers that a reply names; without these, parts of a cluster find each other late or never
 CONTACTS_PER_CLUSTER = 8  # enough that one of them still runs, and few enough for many clusters
 MAX_CONTACT_CLUSTERS = 1024
 MAX_ELSEWHERE = 4096  # remembered signers of records of other clusters; honest peers do not send such records
@@ -204,7 +204,7 @@ class Directory:
             del known[next(one for one in known if one != nearest)]
 
     def reply(self, digest: Digest, sender: bytes, rng: random.Random) -> Offer:
-        """Replies to a digest.
+        """Replies to a gossip digest, in which the sender lists the records that it has.
 
         A member of the same cluster gets the records that it lacks, and the salted ids of those that this peer lacks. A
         peer of another cluster is remembered, and gets contacts of its own cluster and a few other peers to ask.
@@ -227,8 +227,7 @@ class Directory:
         return Offer((), b"", tuple(found), cluster=self.cluster)
 
     def _to_ask_next(self, cluster: int, sender: bytes, point: bytes, rng: random.Random) -> list[Contact]:
-        """Chooses peers that can know members of ``cluster``: those nearest to its rendezvous point, and random
-        ones."""
+        """Chooses peers that may know members of ``cluster``: the nearest to its rendezvous point, and random ones."""
         others = {one.peer_id: one for c, kept in self.contacts.items() if c != cluster for one in kept.values()}
         ids = nearest_first([one for one in (*self.mates.signers, *others) if one != sender], point)
         named = [others.get(one) or self.mates.get(one) for one in _first_and_any(ids, NEAR, FAR, rng)]
@@ -242,7 +241,7 @@ class Directory:
         return known[rng.choice(sorted(known))]
 
     def find(self, peer_id: bytes) -> PeerEntry | None:
-        """Returns the record of a member of the own cluster, or None."""
+        """Returns the record of a member of this peer's cluster, or None."""
         return self.mates.get(peer_id)
 
 

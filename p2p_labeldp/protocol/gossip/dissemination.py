@@ -42,18 +42,18 @@ from p2p_labeldp.protocol.messages import (
     Topic,
 )
 
-HUB_VISITS = {Topic.DIRECTORY: 3, Topic.CLOSING: 2}  # first exchanges with members, which are with hubs
+HUB_VISITS = {Topic.DIRECTORY: 3, Topic.CLOSING: 2}  # how many of a peer's first exchanges go to hubs
 FIRST_VISIT_PERIODS = 2  # pause after the first visit in the closing phase, until all members have visited the hubs
 SLOWEST = 3  # longest pause between exchanges without new records, in periods
 FOLLOW_UPS = 2  # named members that are asked at once, in each tick; a limit, because they can name others again
 LONELY_STRANGERS = 3  # peers of other clusters that are asked in each tick, while no member is known
-FEW_MATES = 4  # up to so many known members, each tick also asks a peer of another cluster
+FEW_MATES = 4  # a peer that knows at most this many members also asks a peer of another cluster in each tick
 SEEKERS = 8  # members of a cluster that ask other clusters in each tick; the others get new records at the hubs
 STRANGER_SHARE = 0.55  # largest share of a peer's ticks that ask other clusters
 JITTER = 0.75, 1.25  # random factor of each pause
-FIRST_TICK_PERIODS = 1.5  # over which the first exchanges of a phase are spread, because all visit the same few hubs
+FIRST_TICK_PERIODS = 1.5  # periods over which a phase's first exchanges are spread; all go to the same few hubs
 TICKS_A_PHASE = 9  # about six exchanges bring all new records to all members
-LAST_PERIODS = 12  # before the join deadline, with the normal pace in any case
+LAST_PERIODS = 12  # slow gossip ends this many periods before the join deadline
 # Shortest pause, in multiples of the time that the last exchanges took. Without it, 455 peers on a busy computer sent
 # 72,611 messages, and none reported.
 BUSY_TIMES = 4.0
@@ -69,7 +69,7 @@ ALARM = "gossip"
 
 
 def slow_until(manifest: Manifest) -> float:
-    """Returns the time until which gossip about peer records is slow."""
+    """Returns until when peers gossip at a reduced rate, in seconds since the round opened; 0 without a quorum."""
     return manifest.deadlines.join - LAST_PERIODS * manifest.gossip_period if manifest.quorum else 0.0
 
 
@@ -83,14 +83,14 @@ class Dissemination:
         own: The peer's own signed record.
         round_id: Id of the round.
         learner: Id of the learner. It gets the peer's own record, whichever cluster it asks about.
-        contacts: First contacts.
+        contacts: Addresses of the peers to ask first.
         enough: Minimum size of a cluster. A peer that knows fewer members keeps asking other clusters.
         period: Seconds between exchanges at the normal pace.
         slow_until: Time until which the pace is slow.
         rng: Chooses partners and pauses.
-        on_news: Called with ``now`` when there are new records of the own cluster.
+        on_news: Called with ``now`` when there are new records of the peer's cluster.
         on_roster: Called with another member's reply and ``now``, if it seems to have another roster or timetable.
-        on_proof: Called with a claimed proof against the learner and ``now``.
+        on_proof: Called with an unverified proof that the learner signed two rosters or timetables, and ``now``.
     """
 
     def __init__(
@@ -137,7 +137,7 @@ class Dissemination:
         self._proof: Contradiction | None = None
         self._roster_asked: set[bytes] = set()
         self._quiet = 0
-        self._let_pass = False  # the last tick, waiting for a reply
+        self._let_pass = False  # whether the last tick was skipped to wait for a reply
         self._took = 0.0  # seconds that the last exchanges took, on average
         self._busy_times, self._max_hub_visits = BUSY_TIMES, dict(HUB_VISITS)
         self.told_by: set[bytes] = set()  # members that have told this peer which members they know
@@ -145,7 +145,7 @@ class Dissemination:
         self._hub_visits: collections.Counter[Topic] = collections.Counter()
 
     def tick_directory(self, now: float) -> None:
-        """Starts the exchanges of this tick about peer records."""
+        """Starts the next gossip exchanges of peer records, and sets the gossip timer again."""
         self._follow_ups = FOLLOW_UPS
         self._more_strangers = LONELY_STRANGERS - 1
         waits = self._pending[Topic.DIRECTORY]
@@ -162,7 +162,7 @@ class Dissemination:
         self._pause(now)
 
     def tick_closing(self, members: tuple[bytes, ...], now: float) -> None:
-        """Starts the exchange of this tick about ready records, unless the peer has those of all members."""
+        """Starts the next gossip exchange of ready records, unless the peer has the ready record of every member."""
         assert self.closing is not None
         self._ask_for_roster(now)
         if self.closing.complete:
@@ -178,11 +178,12 @@ class Dissemination:
         self._machine.set_alarm(ALARM, now + self._jitter(periods * self._period))
 
     def _hub(self, topic: Topic, members: Collection[bytes]) -> bytes | None:
-        """Returns a random hub other than this peer as gossip partner; None if there is none or the visits are used up.
+        """Chooses a hub, one of the few members that collect all records, as the next gossip partner.
 
-        After None, the partner is a random member. With hubs, all members have all records after two visits, about half
-        of the exchanges needed otherwise. A crashed or silent hub costs one or two exchanges, and a malicious hub can
-        waste all hub visits, but never the whole phase.
+        Returns None if this peer is the only hub or has reached its limit of hub visits. The caller then chooses a
+        random member. With hubs, all members have all records after two visits, about half of the exchanges needed
+        otherwise. A crashed or silent hub costs one or two exchanges, and a malicious hub can waste all hub visits, but
+        never the whole phase.
         """
         if self._hub_visits[topic] >= self._max_hub_visits[topic]:
             return None
@@ -191,7 +192,7 @@ class Dissemination:
         return self._rng.choice(others) if others else None
 
     def _done_with_hubs(self, topic: Topic, now: float) -> None:
-        """Stops visiting hubs. In the closing phase, also cancels the longer pause that follows the first hub visit."""
+        """Switches from hubs to random gossip partners. In the closing phase, also restores the normal pause."""
         self._hub_visits[topic] = self._max_hub_visits[topic]
         if topic is Topic.CLOSING:
             self._machine.hasten_alarm(ALARM, now + self._jitter(self._period))
@@ -214,7 +215,10 @@ class Dissemination:
             return
 
     def spread(self, proof: Contradiction, members: tuple[bytes, ...], now: float) -> None:
-        """Sends a proof against the learner to a few members, and from now on as the reply to all closing digests."""
+        """Sends a few members the proof that the learner signed two rosters or timetables.
+
+        From now on, the proof is also the reply to every digest of ready records.
+        """
         self._proof = proof
         for member in self._rng.sample(members, min(TOLD, len(members))):
             entry = self._directory.find(member)
@@ -222,7 +226,7 @@ class Dissemination:
                 self._machine.send(address_of(entry), proof, lambda *_: None, now, now + self._patience())
 
     def full_pace(self, now: float, *, within: float) -> None:
-        """Gossips often enough to finish ``within`` this number of seconds, and at least as often as before."""
+        """Speeds gossip up, if necessary, so that all records can spread in ``within`` seconds."""
         self._quiet = 0
         if self.closing is not None and self.closing.timed:
             self._took, self._busy_times = 0.0, TIMED_BUSY_TIMES
@@ -247,7 +251,7 @@ class Dissemination:
             self._machine.hasten_alarm(ALARM, now + self._jitter(self._period))
 
     def _directory_targets(self) -> list[Address]:
-        """Chooses the partners of this tick: a member, sometimes a peer of another cluster instead, or both.
+        """Chooses the next gossip partners: a member, sometimes a peer of another cluster instead, or both.
 
         If the known members have no new records, or are too few for a cluster, there may be members that none of them
         knows. Only peers of other clusters can name these.
@@ -381,7 +385,7 @@ class Dissemination:
         return news
 
     def ask_members(self, number: int, records: tuple[bytes, ...], now: float) -> None:
-        """Adds ``records``, then asks up to ``number`` random members that have not replied yet for their records."""
+        """Adds ``records``, then gossips with up to ``number`` random members that have not replied yet."""
         self.take_records(records, now)
         others = [entry for entry in self._directory.mates if entry.signer not in self.told_by | {self._me}]
         free = MAX_PENDING[Topic.DIRECTORY] - self._pending[Topic.DIRECTORY]
@@ -389,7 +393,7 @@ class Dissemination:
             self._open(address_of(entry), Topic.DIRECTORY, now)
 
     def take_records(self, records: tuple[bytes, ...], now: float) -> None:
-        """Adds records that came with a roster. Contradictory ones exclude their signers."""
+        """Adds records that came with a roster. A peer that signed contradictory records is excluded."""
         _, refused = self._directory.absorb(records, now)
         for about in refused:
             self._machine.observe(Rejected(peer=self._name, at=now, about=about))

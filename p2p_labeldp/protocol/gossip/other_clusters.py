@@ -17,7 +17,7 @@ from p2p_labeldp.protocol.messages import Contact, Offer, Place
 
 MAX_LEADS = 16  # named peers that were not asked yet; above it, those farthest from the rendezvous point are dropped
 MEETING = 3  # known peers nearest to the rendezvous point, which are asked repeatedly
-MEETING_SHARE = 0.75  # of the requests; the others go to random peers, since attackers can choose an id near the point
+MEETING_SHARE = 0.75  # share of requests to those peers; the rest go to random peers, as attackers can choose ids
 
 
 class OtherClusters:
@@ -51,7 +51,7 @@ class OtherClusters:
         self._asked: set[bytes] = set()  # peers that were asked, with or without a reply
 
     def is_first_contact(self, one: Address) -> bool:
-        """Whether ``one`` is a first contact."""
+        """Whether this address is among the contacts in the peer's configuration."""
         return one in self._first
 
     def next(self) -> Address | None:
@@ -71,7 +71,7 @@ class OtherClusters:
         return None if stranger is None else address_at(stranger)
 
     def next_of_ours(self) -> Address | None:
-        """Returns a member of the own cluster that another peer named and that was not asked yet, or None."""
+        """Returns a member of this peer's cluster that another peer named and that was not asked yet, or None."""
         lead = self._lead(of_ours=True)
         return None if lead is None else address_at(lead)
 
@@ -88,7 +88,7 @@ class OtherClusters:
         self._asked.add(one.peer_id)
 
     def not_yet(self, one: Address) -> None:
-        """Called when a peer is not ready yet. A first contact is asked again, after the other first contacts."""
+        """Called when a peer is not ready yet. If it is a configured contact, it is asked again after the others."""
         if one in self._first and one not in self._first_to_ask:
             self._first_to_ask.insert(0, one)
 

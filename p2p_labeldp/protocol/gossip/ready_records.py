@@ -5,10 +5,11 @@ record says whether the peer holds an answer itself. A peer signs none if it acc
 suspended during the exchange. It may then have answered only some requests, but the guarantee assumes that a member
 answers all or none.
 
-A peer reports only if it is ready, its selected member is ready, and at least h ready members hold an answer. The last
-condition is needed because a member cannot notice requests that never arrived. If only p of s members answer, at least
-h members hold an answer with probability P(Bin(s, p/s) >= h). The roster's delta weights the delta of each number of
-answers r >= h by the probability of r answers.
+A peer reports only if it is ready, its selected member is ready, and at least h ready members hold an answer, where h
+is the roster's holding minimum. The last condition is needed because a member cannot notice requests that never
+arrived. If only p of s members answer, at least h members hold an answer with probability P(Bin(s, p/s) >= h). The
+roster's delta is a weighted sum over the numbers of answers r >= h: the delta for r answers, times the probability of r
+answers.
 """
 
 from __future__ import annotations
@@ -32,10 +33,10 @@ MAX_ELSEWHERE = MAX_CLUSTER_SIZE  # enough for all members, so that malicious on
 
 
 class ReadyRecord(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Signed by a member at the exchange deadline. A member that signs two different ones is excluded.
+    """A member's statement, signed at the exchange deadline, that it was able to answer all label requests.
 
-    ``holding`` says whether it has the answer to its own label request. ``roster`` identifies its roster and, if it
-    follows one, its timetable (``timetable.followed``).
+    A member that signs two different records is excluded. ``holding`` says whether the member has the answer to its own
+    label request. ``roster`` identifies its roster and, if it follows one, its timetable (``timetable.followed``).
     """
 
     round_id: Hash
@@ -72,7 +73,10 @@ class ReadyRecords:
 
     @property
     def timed(self) -> bool:
-        """Whether the peer follows a timetable. If so, its closing phase ends as soon as it has all ready records."""
+        """Whether the peer follows a timetable, the learner's earlier deadlines.
+
+        If so, its closing phase ends as soon as it has all ready records.
+        """
         return self._named != self._roster.digest
 
     def declare(self, *, holding: bool) -> None:
@@ -137,8 +141,8 @@ class ReadyRecords:
         """Returns None if this peer may report, otherwise the reason why not.
 
         Args:
-            me: This peer.
-            mate: The member that it selected.
+            me: Id of this peer.
+            mate: Id of the member whose label it requested.
             holding: Whether that member answered.
             silent: Probed members that did not reply. If one of them is ready, it answered others and not this peer.
         """

@@ -2,8 +2,8 @@
 
 The set contains at most one record per signer, and only verified ones. A record with a higher sequence number replaces
 an older one. If a signer signs different records with the same sequence number, it is excluded: its records are
-removed, and later ones are refused. The set remembers the names of replaced records, so the result does not depend on
-the order of arrival: merging is commutative, associative and idempotent.
+removed, and later ones are refused. The set remembers the hashes (*names*) of replaced records, so the result does not
+depend on the order of arrival: merging is commutative, associative and idempotent.
 
 To synchronise, a peer sends a digest with a salted id of three bytes for each record, and then only missing records are
 sent. If two records have the same salted id, one can stay missing in this exchange. Therefore each exchange has its own
@@ -44,14 +44,15 @@ from p2p_labeldp.protocol.wire import decode_payload
 
 MAX_PROOFS = 64  # proofs of contradictory records that are kept for other members
 WORD_BYTES = 8  # part of a name that is used for salted ids
-NAME_BYTES = 16  # of a record's SHA-256; even its signer cannot create two records with the same name
-EAGER_SHARE = 0.25  # of all expected records; with fewer, a set is sent whole, since other peers lack most of them too
+# A record's name is this prefix of its SHA-256; even its signer cannot create two records with the same name.
+NAME_BYTES = 16
+EAGER_SHARE = 0.25  # a set with at most this share of the expected records is sent whole; others probably lack them
 MANY_IDS = 1024  # above it, the struct that splits the ids is not cached, because other peers choose the number
 MAX_OLDER = 16  # replaced records of one signer, one for each restart in a round; with more, the signer is excluded
 
 
 class Sequenced(Protocol):
-    """Content of a record."""
+    """Content of a gossip record. A signer's record with a higher ``sequence`` replaces its earlier one."""
 
     @property
     def sequence(self) -> int: ...
@@ -64,8 +65,8 @@ Content = TypeVar("Content", bound=Sequenced)
 class Entry(Generic[Content]):
     """A verified record: its signer, its bytes and its decoded content.
 
-    ``name`` identifies it in a set, and ``word`` is the number from which its salted ids derive. Both are computed only
-    once, because thousands of sets can share an entry.
+    ``name`` is a hash that identifies the record. ``word`` is the start of this hash as an integer, from which the
+    short ids in gossip digests derive. Both are computed only once, because thousands of sets can share an entry.
     """
 
     signer: bytes
@@ -80,7 +81,7 @@ class Entry(Generic[Content]):
 
 
 def short_id(envelope: bytes) -> bytes:
-    """Returns the first bytes of a record's SHA-256, which are its name in a set."""
+    """Returns the first bytes of a record's SHA-256, which identify the record."""
     return hashlib.sha256(envelope).digest()[:NAME_BYTES]
 
 
@@ -92,7 +93,7 @@ def open_entry(
 
     Args:
         envelope: The signed record.
-        kind: Kind for which it must be signed.
+        kind: Record type that the signature must name, such as ``peer`` or ``ready``.
         decoder: Decoder of its content.
         verify: ``KeyRing.verify`` of any peer.
 
@@ -105,7 +106,10 @@ def open_entry(
 
 
 def draw_salt(rng: random.Random) -> int:
-    """Draws the salt of one exchange. Real peers need an unpredictable ``rng`` (``Randomness.gossip``)."""
+    """Draws the salt for the record ids of one gossip exchange.
+
+    Real peers need an unpredictable ``rng`` (``Randomness.gossip``).
+    """
     return rng.getrandbits(63)
 
 
@@ -127,7 +131,7 @@ def salted_ids(words: bytes | memoryview, salt: int) -> tuple[bytes, ...]:
         words: One 64-bit integer per record, the start of its hash (``word_of``), in native byte order.
         salt: Salt of the exchange.
     """
-    salted = np.frombuffer(words, dtype=np.uint64) * np.uint64(2 * salt + 1)  # modulo 2^64, as the type is
+    salted = np.frombuffer(words, dtype=np.uint64) * np.uint64(2 * salt + 1)  # uint64 wraps modulo 2^64
     return _cut(salted.astype(">u8").tobytes(), WORD_BYTES)
 
 
@@ -156,10 +160,10 @@ def _layout(count: int, width: int) -> struct.Struct:
 
 
 class GossipSet(Generic[Content]):
-    """Records of one cluster.
+    """Verified records of one cluster, at most one per signer.
 
     Args:
-        capacity: Maximum number of signers, with the excluded ones. When it is reached, new signers are refused, but
+        capacity: Maximum number of signers, including excluded ones. When it is reached, new signers are refused, but
             known ones can still update their records.
     """
 
@@ -295,8 +299,8 @@ class GossipSet(Generic[Content]):
         """Returns all records if they are few enough to be sent with a digest, otherwise nothing.
 
         Args:
-            of: Expected number of records at the end. While a set has only a small share of them, other peers probably
-                lack them.
+            of: Number of records expected when gossip ends. A set is sent whole only while it has a small share of this
+                number, because other peers then probably lack its records.
         """
         if len(self._entries) > max(1, of * EAGER_SHARE):
             return ()
@@ -314,8 +318,9 @@ class GossipSet(Generic[Content]):
         return Offer(*self.missing_from(digest.have, digest.salt))
 
     def missing_from(self, have: bytes, salt: int) -> tuple[tuple[bytes, ...], bytes]:
-        """Returns the records that another set lacks, as many as fit into a message, and the salted ids that this set
-        lacks.
+        """Compares this set with another peer's, whose salted record ids are in ``have``.
+
+        Returns the records that the other set lacks, as many as fit into a message, and the ids that this set lacks.
 
         If the other set has one of two contradictory records, it gets the second too, and so also excludes the signer.
         """

@@ -1,5 +1,7 @@
-"""Rendezvous point of a cluster, a hash of the round and cluster number, and its hubs: the members whose ids are
-nearest to it.
+"""Rendezvous points and hubs, through which the members of a cluster find each other.
+
+A cluster's *rendezvous point* is a hash of the round and cluster number. Its *hubs* are the members whose ids are
+nearest to this point.
 
 Peers that look for members of their cluster ask peers near the point, and so find each other. Records that all members
 need are collected by the hubs: each member has all of them after two visits. An attacker can choose an id near the
@@ -13,13 +15,13 @@ import math
 from collections.abc import Collection, Iterable
 from functools import lru_cache
 
-MEMBERS_A_HUB = 64  # members for each hub, which visit it a few times in a phase
-DISTANCE_BYTES = 8  # first bytes of an id; no two ids of a round have the same
+MEMBERS_A_HUB = 64  # members per hub; each member visits a hub a few times in a phase
+DISTANCE_BYTES = 8  # length of the id prefix that is compared; enough to distinguish all ids of a round
 
 
 @lru_cache(maxsize=4096)
 def meeting_point(round_id: bytes, cluster: int) -> bytes:
-    """Returns the rendezvous point of a cluster. It differs in each round."""
+    """Returns a hash of round and cluster. Members find each other by asking peers whose ids are near this hash."""
     return hashlib.sha256(round_id + cluster.to_bytes(4, "big")).digest()
 
 
@@ -29,7 +31,7 @@ def distance(peer_id: bytes, point: bytes) -> int:
 
 
 def nearest_first(ids: Iterable[bytes], point: bytes) -> list[bytes]:
-    """Sorts ids by their distance to a point."""
+    """Sorts ids by their XOR distance to ``point``."""
     return sorted(ids, key=lambda one: distance(one, point))
 
 

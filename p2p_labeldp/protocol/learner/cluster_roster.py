@@ -14,7 +14,7 @@ from p2p_labeldp.protocol.stored_events import SignedRoster
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClusterRoster:
-    """A signed roster, its plan and its members."""
+    """A signed roster, its privacy parameters (``plan``) and its members."""
 
     cluster: int
     envelope: bytes

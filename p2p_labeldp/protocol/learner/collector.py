@@ -113,8 +113,8 @@ class Collector(StateMachine):
             machine=self, census=self._census, opened=opened, keys=keys, rng=rng, all_there=self._on_all_there
         )
         self._early = early = EarlyEndings(machine=self, opened=opened, keys=keys, signed=self._on_timetable)
-        self.accepts_from = self._deadlines.closing  # seconds after the opening, with a timetable earlier
-        self._ordinals: dict[bytes, int] = {}  # of rostered peers
+        self.accepts_from = self._deadlines.closing  # seconds since the round opened; a timetable makes it earlier
+        self._ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
         self._cluster_of: dict[bytes, int] = {}
         self._receipts: dict[bytes, tuple[bytes, Receipt]] = {}
         self._handlers = {
@@ -234,8 +234,7 @@ class Collector(StateMachine):
         return reply
 
     def close(self, now: float) -> None:
-        """Ends the round and keeps the accepted reports. The round's key is dropped, so no other report can be
-        opened."""
+        """Ends the round, keeping the accepted reports. Drops the round's key, so no more can be decrypted."""
         if self.state is not CollectorState.ENDED:
             self._closed(now)
             self.persist(Closed(peer=self.name, at=now, manifest=self.envelope))
@@ -272,7 +271,7 @@ class Collector(StateMachine):
             self._early.begin([(self.rosters.get(one), known.members(one)) for one in known], now)
 
     def _on_all_there(self, now: float) -> None:
-        """Ends joining early."""
+        """Ends the join phase before its deadline, because all expected peers have joined."""
         if self.state is CollectorState.GATHERING:
             self.clear_alarm("final pull")
             self.hasten_alarm("join", now)
@@ -310,7 +309,7 @@ class Collector(StateMachine):
                     pass
 
     def name_of(self, peer_id: bytes) -> Name:
-        """Returns the name of a member in events."""
+        """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""
         return self._ordinals[peer_id] if self.opened.manifest.study else peer_id.hex()
 
     def _enter(self, signed: SignedRoster) -> None:

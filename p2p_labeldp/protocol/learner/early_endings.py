@@ -27,17 +27,17 @@ AGAIN_PERIODS = 0.6
 # roster without the members that they just learned of. The pause is no defence: a malicious learner can skip it.
 MAX_AGAIN_SECONDS = 1.0
 MAX_PENDING = 512  # messages without a reply; further ones would time out while they wait for a connection
-PROMPT_SHARE = 0.9  # of the members, whose speed counts; the last ones have mostly waited for a repeated message
+PROMPT_SHARE = 0.9  # quantile of the times to accept a roster; slower members mostly waited for a repeated message
 DELIVERY_ALARM, TIMETABLE_ALARM = "deliver", "timetable"
 
 
 class EarlyEndings:
-    """Delivers rosters and timetable.
+    """Sends members their rosters before the join deadline, and then a timetable with earlier deadlines.
 
     Args:
-        machine: The learner, whose alarms and sends are used.
+        machine: State machine of the learner, for timers and requests.
         opened: The verified manifest.
-        keys: Sign the timetable.
+        keys: The learner's keys, which sign the timetable.
         signed: Called with the timetable, its deadlines and ``now``, before it is sent.
     """
 
@@ -119,7 +119,7 @@ class EarlyEndings:
         self._machine.send(member, message, heard, now, now + SEND_SECONDS)
 
     def _confirmed(self, member: Address, *, final: bool, now: float) -> None:
-        """Called when a member has accepted its message, or has refused it for good (``final``)."""
+        """Moves on to a member's next queued message. After a permanent refusal (``final``), drops all its messages."""
         left = self._to_deliver[member]
         del left[: len(left) if final else 1]
         if left:
@@ -130,7 +130,7 @@ class EarlyEndings:
             self._machine.hasten_alarm(TIMETABLE_ALARM, now)
 
     def on_deliver(self, now: float) -> None:
-        """Repeats the messages that were not accepted."""
+        """Sends the roster or timetable again to members that did not reply or were not ready."""
         again, self._again = self._again, []
         self._deliver(again, now)
 
@@ -163,7 +163,7 @@ class EarlyEndings:
         self._deliver(self._accepted, now)
 
     def end(self) -> None:
-        """Delivers nothing more."""
+        """Stops sending rosters and timetables."""
         self._to_deliver.clear()
         for alarm in (DELIVERY_ALARM, TIMETABLE_ALARM):
             self._machine.clear_alarm(alarm)

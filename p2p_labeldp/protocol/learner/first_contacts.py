@@ -33,8 +33,7 @@ class FirstContacts:
         return len(self._waiting)
 
     def add(self, place: Address) -> bool:
-        """Adds the address of a peer, instead of an earlier one of the same peer. Returns False if a limit prevents
-        it."""
+        """Adds or replaces a peer's address. Returns False if too many ids share it, or it failed too often."""
         self.remove(place.peer_id)
         at = (place.host, place.port)
         if self._ids_at.get(at, 0) >= IDS_A_PLACE or self._tries.get(place, 0) >= TRIES:
@@ -63,7 +62,7 @@ class FirstContacts:
         return chosen
 
     def unheard(self, place: Address) -> bool:
-        """Called when there was no reply from an address. Returns whether it is tried again (``TRIES``)."""
+        """Called when there was no reply from an address. Returns whether it will be tried again."""
         if place.peer_id in self._waiting:
             return True
         if len(self._tries) >= CAPACITY:

@@ -38,7 +38,7 @@ from p2p_labeldp.protocol.stored_events import Heard
 FIRST_CONTACTS_A_TICK = 8  # minimum number of first contacts to ask in a gossip period
 ASKED_A_CLUSTER = 3  # first contacts per cluster to ask in a period, until there is a record of every cluster
 SEND_SECONDS = 5.0
-MAX_EARLY_MEMBERS = 800  # of a cluster; the records of more members do not fit the message with the roster
+MAX_EARLY_MEMBERS = 800  # largest cluster whose peer records fit into one message with the roster
 SLOWEST_PULL = 4  # longest pause between requests to a cluster without new records, in gossip periods
 
 
@@ -47,7 +47,7 @@ class PeerDiscovery:
 
     Args:
         machine: State machine of the learner, for timers and requests.
-        census: Gets the records.
+        census: Collection to which the received peer records are added.
         opened: The verified manifest.
         keys: The learner's keys, to verify records.
         rng: Chooses the peers to ask.
@@ -101,9 +101,9 @@ class PeerDiscovery:
     def on_pull(self, now: float) -> None:
         """Requests records, once in each gossip period.
 
-        It asks some first contacts, and more while there are clusters without a record: three per cluster find 95 % of
-        the missing clusters in one period, for any number of clusters. It also asks one member of each known cluster,
-        less often if the last replies had no new records.
+        The learner asks some of the peers that requested the manifest. While a cluster has no record, it asks three
+        such peers per cluster, which finds 95 % of the missing clusters in one period, for any number of clusters. It
+        also asks one member of each known cluster, less often if the last replies had no new records.
         """
         self._keep_heard(now)  # once per period is enough: a restarted learner can find the latest addresses again
         clusters = self._opened.clustering.count
@@ -170,7 +170,7 @@ class PeerDiscovery:
         self._machine.send(to, digest, offered, now, now + SEND_SECONDS)
 
     def take_record(self, message: Push, now: float) -> Message:
-        """Adds the record that a peer sends of itself when it joins."""
+        """Adds a peer's own record, which the peer sends when it joins."""
         if not self._opened.round_id.startswith(message.round_id):
             return Refusal("another_round")
         if len(message.records) != 1:  # each costs a verification
@@ -218,9 +218,9 @@ class PeerDiscovery:
             self._heard = []
 
     def _plan_ahead(self) -> None:
-        """Computes the plan of a cluster that seems complete, before its roster is needed.
+        """Computes the privacy parameters of a cluster that seems complete, before its roster is needed.
 
-        This takes up to a second for a few hundred members. At the join deadline, all peers wait for their rosters.
+        This takes up to a second for a few hundred members. At the join deadline, that would delay all peers.
         """
         terms = self._terms
         for cluster in self._census:

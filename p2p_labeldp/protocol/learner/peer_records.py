@@ -25,7 +25,7 @@ class PeerRecords:
         return sum(map(len, self._clusters.values()))
 
     def __iter__(self) -> Iterator[int]:
-        """Iterates over the clusters with at least one record."""
+        """Iterates over the clusters for which a record has arrived, even if its signer is excluded now."""
         return iter(self._clusters)
 
     def of(self, cluster: int) -> GossipSet[PeerRecord] | None:

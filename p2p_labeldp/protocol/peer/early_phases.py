@@ -37,14 +37,14 @@ from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.stored_events import TimedBy
 
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
-LEAST_SECONDS = 0.5  # that must be left of the exchange phase
+LEAST_SECONDS = 0.5  # a peer refuses a timetable if less of its exchange phase remains
 ASK_SECONDS = 1.0  # until the first request for the timetable, or a gossip period if that is longer
-MAX_ASK_TIMES = 16  # each further pause is twice as long, up to so many times the first
+MAX_ASK_TIMES = 16  # each further pause is twice as long, up to this multiple of the first
 ALARM, RECORD_ALARM = "timetable", "own record"
 
 
 class EarlyPhases:
-    """Takes roster and timetable from the learner, before the deadlines of the manifest.
+    """Accepts a roster that the learner sends before the join deadline, and then a timetable with earlier deadlines.
 
     Args:
         peer: The peer.
@@ -85,7 +85,7 @@ class EarlyPhases:
             peer.send(peer.learner, push, replied, now, peer.deadlines.join)
 
     def take_roster(self, message: RosterReply | Refusal, now: float) -> Message:
-        """Takes the learner's roster, or its notice that there is none for a cluster of one."""
+        """Handles an early roster from the learner, or its notice that this peer is alone in its cluster."""
         peer = self._peer
         if not peer.opened.manifest.quorum:
             return Refusal("not_for_a_peer")
@@ -125,7 +125,7 @@ class EarlyPhases:
         return None
 
     def took_roster(self, now: float) -> None:
-        """Called when the roster is accepted. Waits for the timetable, if there can be one."""
+        """Called when the roster is accepted. If the round can end early, schedules a request for the timetable."""
         peer = self._peer
         if peer.opened.manifest.quorum and not peer.timetable and now < peer.opened.manifest.deadlines.join:
             self._pause = max(ASK_SECONDS, peer.period)
@@ -149,7 +149,10 @@ class EarlyPhases:
             self.take_timetable(reply.timetable, now)
 
     def take_timetable(self, envelope: bytes, now: float) -> Message:
-        """Follows the timetable from now on, unless it is too late for that."""
+        """Verifies and adopts the learner's timetable, a set of earlier deadlines.
+
+        Refuses it if this peer has already selected a member, or too little of the exchange phase would remain.
+        """
         peer = self._peer
         if peer.timetable:
             if envelope == peer.timetable:

@@ -1,4 +1,4 @@
-"""Third phase of a peer: it answers label requests, requests one label, and at the end signs a ready record."""
+"""Exchange phase of a peer: it answers label requests, requests one label, and at the end signs a ready record."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ CLOSING_TIMES = 0.8  # time for gossip about ready records, in multiples of the 
 
 
 class ExchangePhase:
-    """Sends and repeats the requests of an ``Exchange``, and ends it at the deadline.
+    """Sends and repeats a peer's label request and probes, and answers those of others until the exchange deadline.
 
     Args:
         peer: The peer.
         gossip: Spreads its ready record.
-        joining: Its phases before the exchange.
+        joining: Its join phase, which also checks the roster.
     """
 
     def __init__(self, *, peer: Participant, gossip: Dissemination, joining: JoinPhase) -> None:
@@ -108,7 +108,7 @@ class ExchangePhase:
         return peer.my.exchange.refusal(sender, message.roster)
 
     def reply_to_probe(self, message: Probe, sender: bytes) -> Message:
-        """Replies to a probe exactly when this peer would answer a label request."""
+        """Confirms a probe if this peer would now answer the sender's label request, and refuses it otherwise."""
         return self._refusal(message, sender) or Done()
 
     def reply(self, message: Ask, sender: bytes, now: float) -> Message:

@@ -1,4 +1,4 @@
-"""First two phases of a peer: it finds the members of its cluster, and checks the learner's roster.
+"""Join phase of a peer: it finds the members of its cluster, and checks the learner's roster.
 
 A peer accepts a roster under these conditions:
 
@@ -42,7 +42,7 @@ class JoinPhase:
         self._accepted = accepted
         self._pending: OpenedRoster | None = None  # signed by the learner, not yet accepted
         self._must_list: frozenset[bytes] = frozenset()
-        self._met = 1  # itself
+        self._met = 1  # last published number of known members; at first, the peer knows only itself
         self._since = {peer.keys.peer_id: 0.0}  # when this peer first had a record of each member
 
     @property
@@ -61,7 +61,7 @@ class JoinPhase:
             self._gossip.full_pace(now, within=peer.deadlines.closing - now)
 
     def on_news(self, now: float) -> None:
-        """Called when there are new records."""
+        """Notes when new peer records arrived, and checks the roster again if it was waiting for records."""
         self._since.update(dict.fromkeys(self._peer.directory.mates.signers - self._since.keys(), now))
         if self._pending is not None and self._peer.state is PeerState.COMMITTING:
             self._try_to_commit(now)
@@ -90,7 +90,7 @@ class JoinPhase:
         self._must_list = frozenset(gathered.signers)
 
     def on_join_deadline(self, now: float) -> None:
-        """Ends the first phase, and draws the time at which to request the roster."""
+        """Ends the join phase, and draws the time at which to request the roster."""
         peer = self._peer
         peer.go("join deadline")
         span = peer.deadlines.exchange - peer.deadlines.join
@@ -148,7 +148,7 @@ class JoinPhase:
         self._check_terms(pending, now)
 
     def _check_terms(self, pending: OpenedRoster, now: float) -> None:
-        """Recomputes the guarantee of a roster whose member list is checked, and accepts or refuses the roster."""
+        """Recomputes the guarantee of a roster, and accepts or refuses it. The caller has checked its members."""
         peer = self._peer
         try:
             roster.check_guarantee(pending.roster, len(pending.members), peer.opened)
@@ -161,7 +161,7 @@ class JoinPhase:
             self._hold_against_limits(pending, now)
 
     def _hold_against_limits(self, pending: OpenedRoster, now: float) -> None:
-        """Checks the roster against the peer's limits and its ledger."""
+        """Checks the roster against the peer's privacy limits and the earlier releases of its label."""
         peer, terms = self._peer, pending.roster
         label_id, place = peer.example.label_id, peer.place_of(pending)
         about = peer.policy.against_roster(

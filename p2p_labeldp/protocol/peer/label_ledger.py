@@ -84,7 +84,7 @@ class Ledger:
         """Returns why the label cannot be released in a new masked sum, or None if it can.
 
         A peer never joins the same round of sums again, with any label or budget. It would repeat its masks and noise,
-        and could confirm a second list.
+        and could confirm a second list of summed members, which could let the learner unmask its vector.
         """
         if any(old.round_id == round_id.hex() for label in self._releases for old in self._sums(label)):
             return "label spent: this peer was in a masked sum of the same round"

@@ -65,11 +65,11 @@ class Peer(Participant):
         randomness: Source of the peer's random choices.
         address: Address of this peer.
         learner: Address of the learner.
-        contacts: First contacts.
+        contacts: Addresses of the peers that it asks first to find its cluster.
         ordinal: Index of the peer in a local run; 0 in a deployment.
         study: True if it joins only local runs, False if it joins only real rounds.
         sequence: Sequence number of its record, larger than at any earlier start with the same key in this round.
-        policy: The peer's limits. Their classes default to ``label_space``, and their learner to ``learner``.
+        policy: The peer's privacy limits. By default, the policy requires ``label_space`` and ``learner``.
         ledger: Earlier releases of its labels. Default: none.
         past: Its last round from its log, if there is one.
         enrolment: Enrolment of this peer, for rounds that need one.
@@ -173,7 +173,7 @@ class Peer(Participant):
             exchanging=self._exchanging,
             comparing=self._comparing,
         )
-        self._released = False  # by the learner, which has all reports
+        self._released = False  # whether the learner has said that it has all reports
         self._handlers = {
             dissemination.ALARM: self._on_gossip,
             "snapshot": self._joining.on_snapshot,
@@ -193,7 +193,7 @@ class Peer(Participant):
 
     @classmethod
     def restore(cls, facts: Iterable[Event], **brought: Any) -> Peer:
-        """Creates a peer from its log. ``restart`` explains how it resumes or ends its last round.
+        """Creates a peer from its log. The module ``restart`` explains how it resumes or ends its last round.
 
         Args:
             facts: Its log, the oldest event first.
@@ -303,7 +303,7 @@ class Peer(Participant):
 
     @property
     def waits_for_its_receipt(self) -> bool:
-        """Whether its report was sent, so that the learner may have accepted it."""
+        """Whether this peer's report was sent, so that the learner may have accepted it."""
         return self.part is not None and self.part.report is not None
 
     def close(self, now: float) -> None:
@@ -398,7 +398,7 @@ class Peer(Participant):
             self.persist(event)
 
     def _resume(self, past: Past, now: float) -> None:
-        """Resumes a round as ``restart`` explains. Timers of deadlines that have passed are not set."""
+        """Resumes a round after a crash, in the phase that the stored events show (see the module ``restart``)."""
         d = self.deadlines
         if past.ended is not None:
             self._silent = True
@@ -448,7 +448,7 @@ class Peer(Participant):
             self._announce(map(address_of, self.directory.mates), now)
         if past.ready is None and now <= self._exchanging.last_return:
             self._begin(now)  # it also probes again, because the replies were not stored
-        elif past.silent is None and past.reported is None:  # not ready, or by a version that sent no probes
+        elif past.silent is None and past.reported is None:  # not ready, or its older version sent no probes
             self.spend(now)
             self.end(Outcome.ABSTAINED, Reason.CRASHED, now)
         else:

@@ -3,7 +3,7 @@
 A peer does not trust the guarantee that a learner states. It computes the epsilons itself from the size, the holding
 minimum and the flip probability of a roster: against the learner alone, against the learner with t colluding members
 (``accounting.planning``), and against an adversary that knows which flipped label is the peer's
-(``mechanisms.randomized_response``). Peers of one process with the same question share one computation.
+(``mechanisms.randomized_response``). The results are cached for all peers of a process.
 
 No function here gets a label, so a refusal cannot depend on it. The label space is compared with the one in the peer's
 configuration. So a manifest that leaves out a class does not reveal which peers have it.
@@ -28,7 +28,7 @@ MAX_NAME = 40  # characters of a class name in messages; the learner could choos
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Policy:
-    """Limits of one peer. None means no limit.
+    """Privacy limits that a round must meet for this peer to take part. None means no limit.
 
     Args:
         epsilon: Largest epsilon against the learner alone, at the roster's delta.
@@ -101,8 +101,8 @@ class Policy:
         Args:
             size: s, the number of members.
             holding_minimum: h, the number of members that must hold an answer before any member reports.
-            flip_probability: f.
-            num_classes: K.
+            flip_probability: f, the probability that a member flips its label.
+            num_classes: K, the number of classes.
             again: Whether the same flipped label was released in another roster before. Then only the local epsilon
                 bounds both releases together, and every limit is compared with it.
         """
@@ -111,8 +111,9 @@ class Policy:
     def against_sum(self, mechanism: MaskedCounts, group: Group) -> str | None:
         """Returns why the peer does not take part in a masked sum, or None if it does.
 
-        More colluders than the group allows for could confirm two lists, and so uncover this peer's vector. Against
-        them only its own share of the noise counts, which gives the local epsilon.
+        If more members collude than the group tolerates, they can confirm two different lists of summed members, and so
+        unmask this peer's vector. Then only the peer's own share of the noise protects it, so the local epsilon
+        applies.
         """
         local = masked_sums.local_epsilon(mechanism, group)
         together = mechanism.epsilon if (self.colluders or 0) <= group.colluders else local

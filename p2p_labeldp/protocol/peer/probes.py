@@ -33,7 +33,7 @@ def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness) -> list[byt
 
 
 class Probing:
-    """Sends a peer's probes and notes which members reply.
+    """Asks a few random members whether they would answer this peer's label request, and notes which confirm it.
 
     Args:
         peer: The peer in its exchange phase.
@@ -65,7 +65,7 @@ class Probing:
             peer = self._peer
             if peer.state is not PeerState.EXCHANGING:
                 return
-            if reply == Done() and member in peer.my.silent:  # it is there once, and may reply to several probes
+            if reply == Done() and member in peer.my.silent:  # a member can reply to several probes
                 peer.my.silent.remove(member)
             if reply == Done() or (isinstance(reply, Refusal) and not reply.retry):
                 self._due.pop(member, None)

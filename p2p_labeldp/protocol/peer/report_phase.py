@@ -23,10 +23,10 @@ class ReportPhase:
         self._peer = peer
 
     def end_closing_early(self, now: float) -> None:
-        """Ends the closing phase if the peer has a timetable and all ready records. Its decision is then final.
+        """Ends the closing phase early if the peer follows a timetable and has the ready record of every member.
 
-        It is not enough that the selected member is ready and h members hold an answer: the time of a report would then
-        depend on the selected member.
+        Its decision whether to report is then final. The peer must not stop as soon as its selected member is ready and
+        enough members hold an answer: the time of the report would then depend on which member it selected.
         """
         peer = self._peer
         if peer.timetable and peer.state is PeerState.CLOSING and peer.my.closing.complete:
@@ -64,7 +64,7 @@ class ReportPhase:
         """Sends the report, which is created by the first call."""
         peer, part = self._peer, self._peer.my
         if part.report is None:
-            assert part.exchange.box is not None  # the verdict was: holding
+            assert part.exchange.box is not None  # only a peer that holds an answer may report
             part.report = report.make(
                 peer.example.features,
                 part.exchange.box,

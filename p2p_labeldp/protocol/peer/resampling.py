@@ -125,11 +125,11 @@ class Exchange:
         return self._flipped is not None
 
     def has_answered(self, asker: bytes) -> bool:
-        """Whether this member has got its answer already."""
+        """Whether this peer has already answered the label request of ``asker``."""
         return asker in self._given
 
     def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
-        """Returns a refusal if ``asker`` is no member or names another roster's digest, otherwise None."""
+        """Returns a refusal if ``asker`` is not a member or names another roster's digest, otherwise None."""
         if asker not in self._roster.member_set:
             return Refusal("not_in_roster")
         if roster != self._roster.digest:
@@ -180,7 +180,7 @@ class Exchange:
         Args:
             mate: The selected member, if there was one.
             box: Its sealed label, if it had arrived.
-            given: Answers that were sent: id of the member to id of the request and sealed label.
+            given: Request id and sealed label of each answer that was sent, by the id of the requesting member.
         """
         if mate is not None:
             self._go("drawn")
@@ -196,6 +196,6 @@ class Exchange:
         return self.state is Asking.HOLDING
 
     def erase(self) -> None:
-        """Erases the selection and all labels at the end of the round."""
+        """Erases the selected member's id, the flipped label and all sealed labels at the end of the round."""
         self.box = self.mate = self._flipped = None
         self._given.clear()

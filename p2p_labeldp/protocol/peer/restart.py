@@ -15,7 +15,8 @@ If the round is over, the outcome is ``failed`` (``crashed``). If the learner ca
 or ``failed`` (``no_receipt``) if the report had been sent. In both cases the label is spent if the peer had accepted a
 roster.
 
-The peer repeats no random choice and no flip. It skips the steps of phases that ended before its restart.
+The peer keeps its earlier random choices and its flipped label. It skips the steps of phases that ended before its
+restart.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ from p2p_labeldp.randomness import Randomness
 
 @dataclass(slots=True, kw_only=True)
 class Past:
-    """Stored events of a peer's last round. None where the peer did not get so far."""
+    """Stored events of a peer's last round. A field is None if the peer did not reach that step."""
 
     joined: JoinedAs
     gathered: GatheredThese | None = None
@@ -155,7 +156,7 @@ def end(
     randomness: Randomness,
     ledger: Ledger,
 ) -> list[Event]:
-    """Returns the events to persist for a round that the peer does not resume. ``how`` is the last one.
+    """Returns the events to persist for a round that the peer does not resume. The last is ``how``, its outcome.
 
     If the peer had accepted a roster, its label is spent, even if no member requested it. Otherwise, joining the next
     round would reveal that no member did.

@@ -40,10 +40,10 @@ class RosterComparison:
             self.take_proof(Contradiction(self._peer.timetable, timetable), now)
 
     def take_proof(self, proof: Contradiction, now: float) -> None:
-        """Checks a proof that the learner signed two rosters or timetables. If it is valid, spreads it and refuses the
-        round.
+        """Verifies a proof that the learner signed two rosters or timetables, spreads it and refuses the round.
 
-        Otherwise members would disagree on who belongs to the cluster, and the guarantee would not hold.
+        An invalid proof is ignored. With two rosters, members would disagree on who belongs to the cluster, and the
+        guarantee would not hold.
         """
         peer, first, second = self._peer, proof.first, proof.second
         if self._proven:

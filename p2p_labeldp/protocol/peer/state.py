@@ -1,6 +1,6 @@
 """State of a peer, which the modules of all phases share, and the table of its transitions.
 
-A round has four phases, and the manifest contains their ends. Only time moves a peer from one phase to the next.
+A round has four phases, and the manifest contains their deadlines. ``early_phases`` explains how they can end sooner.
 
     state       until      what the peer does
     JOINING     join       gossips records of its cluster
@@ -38,7 +38,8 @@ from p2p_labeldp.randomness import Randomness
 
 ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
-FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75  # shortest and longest pause before a failed request is repeated, in periods
+# Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
+FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
 
 
 class PeerState(Enum):
@@ -87,7 +88,7 @@ class Participant(StateMachine):
         name: The peer's name in events.
         cluster: Its cluster.
         study: True if it joins only local runs, False if it joins only real rounds.
-        policy: Its limits.
+        policy: Its privacy limits.
         ledger: Earlier releases of its labels.
         enrolment_key: Id of the key that must have enrolled the signers of peer records; None for open rounds.
     """
@@ -141,7 +142,7 @@ class Participant(StateMachine):
 
     @property
     def my(self) -> Part:
-        """Data of the exchange. It exists from the state EXCHANGING on."""
+        """This peer's roster, label exchange and ready records. Available once it has accepted a roster."""
         assert self.part is not None
         return self.part
 
@@ -196,7 +197,7 @@ class Participant(StateMachine):
             self.set_alarm(alarm, at)
 
     def name_of(self, peer_id: bytes) -> Name:
-        """Returns the name of a member in events."""
+        """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""
         entry = self.directory.find(peer_id)
         return entry.content.ordinal if self.study and entry is not None else peer_id.hex()
 
@@ -206,11 +207,14 @@ class Participant(StateMachine):
         return self.ledger.against_round(self.example.label_id, round_id=round_id, label_space=label_space)
 
     def place_of(self, accepted: OpenedRoster) -> dict[str, bytes]:
-        """Returns round and roster as arguments for the ledger."""
+        """Returns the round's id and the roster's digest, as keyword arguments for the methods of ``Ledger``."""
         return {"round_id": self.opened.round_id, "roster": accepted.digest}
 
     def spend(self, now: float) -> None:
-        """Spends the label, unless this was done before: before the first answer, or at the end of the exchange."""
+        """Records in the ledger that the label is released in this roster, unless that is recorded already.
+
+        Called before the first answer, or at the end of the exchange.
+        """
         accepted = self.my.roster
         if self.ledger.holds(self.example.label_id, **self.place_of(accepted)):
             return

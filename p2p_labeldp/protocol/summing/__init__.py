@@ -2,7 +2,7 @@
 
 This is secure aggregation (Bonawitz et al., CCS 2017). The learner asks each member four times, and passes on what
 members tell each other. A group has s members; at least m must be summed, up to c may be malicious, and the quorum is
-q = (s + c) // 2 + 1.
+q = (s + c) // 2 + 1. A *dealer* is a member that has sent its secret shares. A *box* is encrypted for one member.
 
     step        the learner sends             a member replies
     DEALING     GetDeal                       its public mask key; for each member, a box with one share of the mask key

@@ -45,12 +45,12 @@ class Step(IntEnum):
 
 
 class Adder:
-    """The learner in one sum. At its end there is a ``total``, or the reason of its ``failure``.
+    """The learner's side of one masked sum. At the end, ``total`` has the sum, or ``failure`` says why there is none.
 
     Args:
         terms: Parameters of the sum.
-        keys: Sign the lists.
-        round_keys: Open vectors and shares.
+        keys: The learner's keys, which sign the lists of members.
+        round_keys: Keys of this round, which decrypt masked vectors and secret shares.
         dimension: Number of features that come with a vector.
     """
 
@@ -70,7 +70,7 @@ class Adder:
         self._dealers = self._summed = b""  # the signed lists
 
     def request(self, place: int) -> Message:
-        """Returns this step's request to a member."""
+        """Returns the current step's request to the member with the roster index ``place``."""
         match self.step:
             case Step.DEALING:
                 return GetDeal(self.terms.roster)
@@ -85,7 +85,7 @@ class Adder:
                 return Confirmations(b"".join(tags))
 
     def take(self, place: int, reply: Message) -> None:
-        """Takes the reply of a member that this step is waiting for.
+        """Checks and records the reply of the member with the roster index ``place`` in the current step.
 
         Raises:
             RemoteProtocolError: The reply is invalid. The member then counts as missing.
@@ -108,7 +108,7 @@ class Adder:
                 raise MalformedMessage(f"{type(reply).__name__} is not expected while {self.step.name.lower()}")
 
     def end_step(self) -> None:
-        """Goes on with the members that have replied, or fails if they are too few."""
+        """Starts the next step with the members that have replied. If too few have, the sum ends with a ``failure``."""
         group = self.terms.group
         replied, needed, failure = (
             (set(self._deals), group.minimum, Reason.TOO_FEW_DEALT),

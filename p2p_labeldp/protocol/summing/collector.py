@@ -33,8 +33,8 @@ from p2p_labeldp.protocol.summing.adder import Adder
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 
 ALARM = "sums"
-TICK_PERIODS = 0.5  # until a member that was not ready, or did not reply, is asked again
-NOTICE_PERIODS = 2  # that the learner waits for the reply to a receipt
+TICK_PERIODS = 0.5  # gossip periods until a member that was not ready, or did not reply, is asked again
+NOTICE_PERIODS = 2  # gossip periods that the learner waits for the reply to a receipt
 
 
 def collector_for(opened: OpenedManifest) -> type[Collector]:

@@ -7,7 +7,7 @@ from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.summing.lists import SumTerms
 
-MAX_NUMBERS = 1 << 16  # of a vector: 256 KiB, which fit a message beside 60,000 features
+MAX_NUMBERS = 1 << 16  # longest vector: 256 KiB, which fit into a message beside 60,000 features
 
 
 def mechanism_of(opened: OpenedManifest) -> MaskedCounts:

@@ -25,10 +25,10 @@ TRIES = 3  # requests without a reply that fit into the shortest step
 
 
 class GroupSum:
-    """One sum in progress. Its owner calls ``tick`` a few times in each step.
+    """Sends the learner's requests for the masked sum of one group. Call ``tick`` a few times in each protocol step.
 
     Args:
-        adder: The steps.
+        adder: Creates the requests, checks the replies and computes the sum.
         machine: State machine of the learner, for requests and events.
         group: Number of the group, in stored events.
         addresses: Current address of each member, by id.
@@ -64,7 +64,7 @@ class GroupSum:
             self.adder.end_step()
 
     def tick(self, now: float) -> None:
-        """Ends the step if it is over, and asks the members whose reply is missing."""
+        """Ends the current step of the sum if it is complete or overdue, and asks members whose reply is missing."""
         adder = self.adder
         if adder.step is not Step.ENDED and (not adder.waiting or now >= self._deadlines[adder.step]):
             self._machine.persist(StepEnded(peer=self._machine.name, at=now, group=self._group))

@@ -37,9 +37,9 @@ class SumTerms:
     Args:
         round_id: Id of the round.
         roster: Digest of the group's roster.
-        members: Their ids, by place.
+        members: The members' ids, in the roster's order.
         group: Size of the group, minimum number of summed members, and number of confirmations needed.
-        length: Numbers in a vector.
+        length: Length of each member's vector.
         learner: Id of the learner.
         round_key: Public key for which vectors and opened shares are sealed, so that only the learner gets the sum.
     """
@@ -61,14 +61,16 @@ class SumTerms:
         return pair_masks.mask(seed, info=self.info("own mask"), length=self.length)
 
     def pair_masks(self, place: int, key: PairKey, others: Mapping[int, bytes], *, dealers: bytes) -> Vector:
-        """Returns the sum of a member's pair masks. The first member of a pair adds their mask, the second subtracts
-        it.
+        """Returns the sum of the masks that a member shares with each other member.
+
+        In each pair, the member with the lower index adds the mask and the other subtracts it, so the masks cancel.
 
         Args:
-            place: The member.
-            key: Its mask key.
-            others: Public mask keys by place.
-            dealers: Digest of the dealers' list. Masks of members with different lists do not cancel.
+            place: The member's index in the roster.
+            key: Its private key for agreeing on masks.
+            others: Public mask keys of the other members, by roster index.
+            dealers: Digest of the list of members that sent secret shares. Masks made with different lists do not
+                cancel.
         """
         total, info = np.zeros(self.length, dtype=np.uint32), self.info("pair mask", dealers)
         for other, public in others.items():
@@ -80,8 +82,7 @@ class SumTerms:
 
 
 class MemberList(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Signed content of a list of members: the dealers (a subset of the roster), or the summed members (a subset of the
-    dealers).
+    """Signed list of the members that sent secret shares (*dealers*), or of the dealers whose vectors are summed.
 
     ``part_of`` is the digest of the roster or of the dealers' list, respectively. Only a list of dealers has
     ``mask_keys``.
@@ -103,7 +104,7 @@ _decoder = msgspec.msgpack.Decoder(MemberList)
 
 
 def sign_list(kind: str, listed: MemberList, keys: KeyRing) -> bytes:
-    """Returns the signed envelope of a list."""
+    """Returns the signed envelope of a list of members. ``kind`` is ``DEALERS`` or ``SUMMED``."""
     return keys.sign(kind, msgspec.msgpack.encode(listed))
 
 
@@ -138,5 +139,5 @@ def check_length(data: bytes, *, size: int, count: int) -> None:
 
 
 def piece(data: bytes, index: int, size: int) -> bytes:
-    """Returns one of several pieces of equal size."""
+    """Returns piece number ``index`` of ``data``, which consists of pieces of ``size`` bytes."""
     return data[index * size : (index + 1) * size]

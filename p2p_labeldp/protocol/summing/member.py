@@ -29,12 +29,12 @@ from p2p_labeldp.protocol.summing.lists import BOX_BYTES, MASK_KEY, SEED, Masked
 
 
 def channel_key(secret: bytes, round_id: bytes) -> PairKey:
-    """Returns the channel key of a peer with this secret."""
+    """Derives the key with which a peer encrypts and authenticates its messages to other members in this round."""
     return PairKey(derive_seed(secret, f"channel {round_id.hex()}"))
 
 
 def channels(key: PairKey, others: Sequence[bytes]) -> dict[int, bytes]:
-    """Returns the secret shared with each member, by place. A member with an unusable key counts as missing."""
+    """Returns the secret shared with each member, by roster index. Leaves out members with an invalid public key."""
     shared = {}
     for place, public in enumerate(others):
         with suppress(MalformedMessage):
@@ -43,7 +43,7 @@ def channels(key: PairKey, others: Sequence[bytes]) -> dict[int, bytes]:
 
 
 class Member:
-    """One member in one sum. The same requests give the same replies, also after a restart.
+    """A member's side of one masked sum. The same requests give the same replies, also after a restart.
 
     Each step raises a ``RemoteProtocolError`` if the learner's request must be refused.
 
@@ -51,7 +51,7 @@ class Member:
         terms: Parameters of the sum.
         keys: The member's keys.
         secret: 32 bytes from which its mask key, seed and shares derive.
-        channels: The secret that it shares with each member, by place.
+        channels: The secret that it shares with each member, by roster index.
     """
 
     def __init__(self, terms: SumTerms, *, keys: KeyRing, secret: bytes, channels: dict[int, bytes]) -> None:
@@ -88,7 +88,7 @@ class Member:
         return Deal(public, lists.digest(self._seed), b"".join(boxes), b"".join(map(lists.digest, seeds + keys)))
 
     def take_dealers(self, message: Dealers) -> bool:
-        """Accepts the list of dealers and their shares. Returns False if it had accepted this list before."""
+        """Accepts the list of members that sent secret shares, and decrypts the shares. False for a repeated list."""
         terms, digest = self.terms, lists.digest(message.listed)
         if self._accepted.get(lists.DEALERS) == digest:
             return False
@@ -125,12 +125,15 @@ class Member:
         return True
 
     def confirm(self) -> Confirmations:
-        """Confirms the accepted list to each summed member."""
+        """Returns an authentication tag for each summed member, which confirms the accepted list of summed members."""
         return Confirmations(b"".join(self._tags(outgoing=True)))
 
     def open(self, message: Confirmations) -> Shares:
-        """If a quorum has confirmed the same list, returns one share per dealer: of its seed if the dealer is in the
-        sum, otherwise of its mask key."""
+        """Reveals the secret shares that unmask the sum, if a quorum has confirmed the same list of summed members.
+
+        For each summed member, this is the share of its mask seed. For each member that dropped out after sending its
+        shares, it is the share of its mask key.
+        """
         lists.check_length(message.tags, size=TAG_BYTES, count=len(self._summed))
         expected = self._tags(outgoing=False)
         self._check_quorum(
@@ -179,5 +182,8 @@ class Member:
 
 
 def box_binding(info: bytes, dealer: bytes, holder: bytes, mask_key: bytes) -> bytes:
-    """Returns the context bytes that bind encrypted shares to their dealer, holder and mask key, 32 bytes each."""
+    """Returns the context bytes that bind encrypted shares to their sender, recipient and the sender's mask key.
+
+    ``dealer`` is the sender's id and ``holder`` the recipient's. Both ids and the key have 32 bytes.
+    """
     return info + dealer + holder + mask_key

@@ -85,7 +85,7 @@ class SummingPeer(Peer):
 
     @property
     def waits_for_its_receipt(self) -> bool:
-        """Whether its vector was sent, so that it may be in the sum."""
+        """Whether this peer's masked vector was sent, so that it may be in the sum."""
         return self._report is not None
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
