@@ -189,7 +189,7 @@ class Host:
         self._received.set()
         return wire.encode(reply)
 
-    async def _carry(self, machine: StateMachine, send: Send) -> None:
+    async def _send_request(self, machine: StateMachine, send: Send) -> None:
         try:
             body = await self._client.post(self._key, send.to, wire.encode(send.message), timeout=send.timeout)
             reply = wire.decode(body)
@@ -246,7 +246,7 @@ class Host:
                 case Observed(event):
                     self._sink(event)
                 case Send():
-                    task = asyncio.get_running_loop().create_task(self._carry(machine, effect))
+                    task = asyncio.get_running_loop().create_task(self._send_request(machine, effect))
                     self._tasks.add(task)
                     task.add_done_callback(self._tasks.discard)
 
@@ -279,22 +279,22 @@ async def fetch_manifest(
     loop = asyncio.get_running_loop()
     began = loop.time()
     end = began + patience
-    question = wire.encode(GetManifest(host, port))
-    last: Exception | None = None
+    request = wire.encode(GetManifest(host, port))
+    last_error: Exception | None = None
     pause, longest = RETRY_SECONDS
     while loop.time() < end:
         try:
-            reply = wire.decode(await client.post(key, learner, question, timeout=FIRST_ANSWER_SECONDS))
+            reply = wire.decode(await client.post(key, learner, request, timeout=FIRST_ANSWER_SECONDS))
         except (ClockSkew, LocalProtocolError):
             raise
         except (TransportError, ProtocolError) as exc:
-            last = exc
+            last_error = exc
         else:
             if isinstance(reply, ManifestReply):
                 return reply
         if waiting is not None and loop.time() - began >= SILENT_SECONDS:
-            waiting("it has no round open" if last is None else str(last))
+            waiting("it has no round open" if last_error is None else str(last_error))
             waiting = None
         await asyncio.sleep(pause * (0.5 + random.random()))  # noqa: S311  spreads the requests of many peers
         pause = min(RETRY_GROWTH * pause, longest)
-    raise PeerUnreachable(f"the learner sent no manifest in {patience:g} s: {last}") from last
+    raise PeerUnreachable(f"the learner sent no manifest in {patience:g} s: {last_error}") from last_error

@@ -20,7 +20,6 @@ from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http.client import TrafficCount as Sent
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
-_UNCOUNTED = (Answered, Ended, Rejected, Accepted, Traffic)  # ``Answered`` is private; the others are counted elsewhere
 
 
 class Metrics:
@@ -52,7 +51,7 @@ class Metrics:
                 self._rejected.inc()
             case Accepted():
                 self._accepted.inc()
-            case _ if not isinstance(fact, _UNCOUNTED):
+            case _ if not isinstance(fact, Answered | Traffic):  # answers are private; traffic has its own metrics
                 self._steps.labels(type(fact).__name__.lower()).inc()
 
     def page(self, *, records: int, sent: Sent) -> bytes:
@@ -136,13 +135,13 @@ async def operating(place: tuple[str, int] | None, sink: Sink) -> AsyncIterator[
         return
     operator = Operator()
 
-    def heard(event: Event) -> None:
+    def count_and_forward(event: Event) -> None:
         operator.metrics(event)
         sink(event)
 
     await operator.start(*place)
     try:
-        yield operator, heard
+        yield operator, count_and_forward
     finally:
         await operator.close()
 

@@ -78,23 +78,23 @@ class Scout:
 
     def __init__(self, opened: asyncio.Event | None = None) -> None:
         self._opened = opened
-        self._sent = False
-        self._said = False
-        self._back = asyncio.Event()
+        self._first_started = False
+        self._warned = False
+        self._first_done = asyncio.Event()
         self._asking = asyncio.Semaphore(ASKING_AT_ONCE)
 
     async def __aenter__(self) -> None:
         if self._opened is not None:
             await self._opened.wait()
             await asyncio.sleep(OPENING_SECONDS * random.random())  # noqa: S311  # spreads load, hides nothing
-        if self._sent:
-            await self._back.wait()
-        self._sent = True
+        if self._first_started:
+            await self._first_done.wait()
+        self._first_started = True
         await self._asking.acquire()
 
     async def __aexit__(self, *_: object) -> None:
         self._asking.release()
-        self._back.set()
+        self._first_done.set()
 
     def elapsed(self, reply: ManifestReply, manifest: Manifest) -> float:
         """Returns the seconds since the round opened.
@@ -108,8 +108,8 @@ class Scout:
 
     def waits(self, why: str) -> None:
         """Logs once why there is no round yet."""
-        if not self._said:
-            self._said = True
+        if not self._warned:
+            self._warned = True
             _log.warning("the learner has not opened a round yet; asking again: %s", why)
 
 
@@ -164,7 +164,7 @@ async def _take_part(
             )
 
     try:
-        reply = await _unless(stopped, ask())
+        reply = await _unless_stopped(stopped, ask())
         if reply is None:
             return Outcome.ABSTAINED, Reason.NOT_READY
         try:
@@ -174,10 +174,11 @@ async def _take_part(
             return Outcome.REFUSED, Reason.POLICY
         peer = setup.peer(opened)
         host.start(peer, elapsed=scout.elapsed(reply, opened.manifest))
-        if await _unless(stopped, _then_true(host.finished())) is None and peer.waits_for_its_receipt:
+        await _unless_stopped(stopped, host.finished())
+        if peer.waits_for_its_receipt:  # only if it was stopped: a finished peer has erased its report
             with suppress(TimeoutError):
                 await asyncio.wait_for(host.finished(), FINISH_SECONDS)
-        await _unless(stopped, _then_true(host.released(lambda: peer.needed_until)))
+        await _unless_stopped(stopped, host.released(lambda: peer.needed_until))
         host.stop()
     except (ConfigurationError, PrivacyError):
         raise
@@ -190,10 +191,12 @@ async def _take_part(
 
 def _abandoned(setup: PeerSetup, store: Sink | None, sink: Sink) -> bool:
     """Ends the round in which the peer crashed, if that round is over. Returns whether it did."""
-    left = setup.left_behind(time.time())
-    if left:
-        _store_and_publish([*left, Ended(peer=setup.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)], store, sink)
-    return bool(left)
+    events = setup.left_behind(time.time())
+    if events:
+        _store_and_publish(
+            [*events, Ended(peer=setup.name, outcome=Outcome.FAILED, reason=Reason.CRASHED)], store, sink
+        )
+    return bool(events)
 
 
 def _store_and_publish(ends: Iterable[Event], store: Sink | None, sink: Sink) -> None:
@@ -205,12 +208,7 @@ def _store_and_publish(ends: Iterable[Event], store: Sink | None, sink: Sink) ->
             sink(public)
 
 
-async def _then_true(done: Coroutine[None, None, None]) -> bool:
-    await done
-    return True
-
-
-async def _unless(stopped: asyncio.Event | None, task: Coroutine[None, None, T]) -> T | None:
+async def _unless_stopped(stopped: asyncio.Event | None, task: Coroutine[None, None, T]) -> T | None:
     """Returns the result of ``task``. If ``stopped`` is set first, cancels the task and returns None."""
     if stopped is None:
         return await task

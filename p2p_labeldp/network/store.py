@@ -139,9 +139,8 @@ class Store:
     def _open(self, peer_id: str) -> str:
         db = self._db
         db.execute("PRAGMA locking_mode=EXCLUSIVE")
-        empty = not db.execute("SELECT count(*) FROM sqlite_master").fetchone()[
-            0
-        ]  # new, or its creation was interrupted
+        [tables] = db.execute("SELECT count(*) FROM sqlite_master").fetchone()
+        empty = not tables  # the file is new, or its creation was interrupted
         if db.execute("PRAGMA application_id").fetchone()[0] != (0 if empty else APPLICATION_ID):
             raise ConfigurationError(f"{str(self.path)!r} is a database of another program", field="--state")
         db.execute("PRAGMA journal_mode=WAL")
@@ -256,8 +255,6 @@ class Store:
                 self._erase("WHERE kind != 'JoinedAs'")
             case Closed():
                 self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Replied', 'StepEnded')")
-            case _:
-                pass
         self._db.execute(
             "INSERT INTO log (kind, fact) VALUES (?, ?)", (type(event).__name__, stored_events.encode(event))
         )

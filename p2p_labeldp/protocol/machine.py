@@ -107,7 +107,7 @@ class StateMachine(ABC):
         if (at, name) <= self._next:
             self._next = (at, name)
         elif self._next[1] == name:
-            self._look_ahead()
+            self._find_next_alarm()
 
     def hasten_alarm(self, name: str, at: float) -> None:
         """Moves a timer to the time ``at`` if it is set to a later time."""
@@ -118,9 +118,9 @@ class StateMachine(ABC):
         """Cancels a timer, if it is set."""
         self._alarms.pop(name, None)
         if self._next[1] == name:
-            self._look_ahead()
+            self._find_next_alarm()
 
-    def _look_ahead(self) -> None:
+    def _find_next_alarm(self) -> None:
         self._next = min(zip(self._alarms.values(), self._alarms, strict=True), default=NEVER)
 
     def observe(self, fact: Event) -> None:

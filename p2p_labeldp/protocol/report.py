@@ -108,7 +108,7 @@ def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: in
 def check_features(features: tuple[float, ...], dimension: int) -> None:
     """Raises ``MalformedMessage`` unless there are ``dimension`` finite features, each below ``LARGEST_FEATURE`` in
     absolute value. Larger values could break the training."""
-    if len(features) != dimension or not all(math.isfinite(one) and abs(one) < LARGEST_FEATURE for one in features):
+    if len(features) != dimension or not all(math.isfinite(x) and abs(x) < LARGEST_FEATURE for x in features):
         raise MalformedMessage(f"{dimension} finite features below {LARGEST_FEATURE} are needed")
 
 
@@ -129,10 +129,9 @@ def check_receipt(receipt: bytes, report: Report, *, keys: KeyRing, learner: byt
     Raises:
         AuthenticationFailed: The receipt has another signer, or is for another report.
     """
-    signed = keys.verify(RECEIPT_KIND, receipt, max_bytes=MAX_RECORD_BYTES)
-    content = decode_payload(signed.payload, _receipt_decoder)
+    signer, content = open_receipt(receipt, keys=keys)
     expected = ReceiptContent(report.round_id, report.roster, keys.peer_id, digest(report))
-    if signed.peer_id != learner or content != expected:
+    if signer != learner or content != expected:
         raise AuthenticationFailed("the receipt is for another report or from another learner")
 
 

@@ -50,20 +50,9 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
     def manifest(self, *, round_key: bytes, opened: float) -> Manifest:
         """Creates the manifest of a round that opens at ``opened``, Unix seconds."""
         return Manifest(
-            classes=self.classes,
-            clustering=self.clustering,
-            target_epsilon=self.target_epsilon,
-            flip_probability=self.flip_probability,
-            tolerated_loss=self.tolerated_loss,
-            minimum_size=self.minimum_size,
-            deadlines=self.deadlines,
-            gossip_period=self.gossip_period,
+            **msgspec.structs.asdict(self),
             round_key=round_key,
-            study=self.study,
             opened=opened,
             nonce=os.urandom(16),
             admission=Admission.OPEN if self.enrolment_key is None else Admission.ALLOWLIST,
-            enrolment_key=self.enrolment_key,
-            quorum=self.quorum,
-            masking=self.masking,
         )

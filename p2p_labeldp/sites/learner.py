@@ -181,7 +181,7 @@ class Learner:
             case Apply():
                 return self._apply(sender, message)
             case Find() if sender == self._invitation.office:
-                found = [one.application for one in self._applications.values() if one.code == message.code]
+                found = [sent.application for sent in self._applications.values() if sent.code == message.code]
                 return Found(tuple(found[:MAX_FOUND]))
             case Listed():
                 if (newest := sites.newest(message.sites)) is not sites:

@@ -34,11 +34,11 @@ class LearnerRound:
 
     def __init__(self, opening: Opening, agreed: Round, keys: Keys, store: Store) -> None:
         log = store.facts()
-        if not any(isinstance(one, OpenedWith | Closed) and one.manifest == opening.manifest for one in log):
+        if not any(isinstance(event, OpenedWith | Closed) and event.manifest == opening.manifest for event in log):
             raise ConfigurationError(
                 f"{str(store.path)!r} does not hold the study's round; give the state file that does", field="--state"
             )
-        secret = next((one.round_secret for one in log if isinstance(one, OpenedWith)), bytes(32))
+        secret = next((event.round_secret for event in log if isinstance(event, OpenedWith)), bytes(32))
         self.agreed = agreed
         self._store = store
         self.collector = Collector.restore(

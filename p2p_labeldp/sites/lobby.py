@@ -108,7 +108,8 @@ class Lobby:
             if now >= self._next_call and len(present) > 1:
                 self.call, self.reaches, self._called, self._asked = os.urandom(16), {}, now, present
             return None
-        if not present & self._asked <= self.reaches.keys() and now < self._called + longest:
+        unanswered = (present & self._asked) - self.reaches.keys()
+        if unanswered and now < self._called + longest:
             return None
         reaches = roll_call.open_reaches(self.reaches.values(), self.sites, self.call)
         self.last, self.call = roll_call.line_up(self.sites, reaches), b""

@@ -62,9 +62,8 @@ def _centres(study: Study, folder: Path) -> list[list[float]]:
         features = table.features_of(user_tables.read(folder / study.clusters.table), study)
     fitted = clustering.fit(features, count=study.clusters.count, minimum_size=2, seed=0)
     low, high = np.array([feature.range for feature in study.features.values()]).T
-    centres: list[list[float]] = (
-        ((fitted.centroids * fitted.scale + fitted.mean - low) / (high - low)).round(4).tolist()
-    )
+    unscaled = fitted.centroids * fitted.scale + fitted.mean
+    centres: list[list[float]] = ((unscaled - low) / (high - low)).round(4).tolist()
     return centres
 
 

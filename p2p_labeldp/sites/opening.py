@@ -43,7 +43,7 @@ def sign(line_up: LineUp, reaches: tuple[bytes, ...], *, keys: Keys, round_key: 
     """Signs the manifest and rosters of a round that opens at ``now``, Unix seconds."""
     manifest = manifests.sign(_manifest(line_up, round_key, now), keys)
     planned = _rosters(line_up, hashlib.sha256(manifest).digest())
-    return Opening(manifest, tuple(keys.sign(rosters.KIND, messages.encode(one)) for one in planned), reaches)
+    return Opening(manifest, tuple(keys.sign(rosters.KIND, messages.encode(roster)) for roster in planned), reaches)
 
 
 def verify(opening: Opening, sites: SiteList, keys: Keys) -> Round:

@@ -110,9 +110,9 @@ class Relay:
 
 def take_batch(letters: dict[bytes, bytes]) -> tuple[tuple[bytes, bytes], ...]:
     """Removes and returns the oldest letters that fit into one message, with their tickets."""
-    batch, room = [], BATCH_BYTES
+    batch, free_bytes = [], BATCH_BYTES
     for ticket in list(letters)[:MAX_BATCH]:
-        if len(letters[ticket]) <= room:
-            room -= len(letters[ticket])
+        if len(letters[ticket]) <= free_bytes:
+            free_bytes -= len(letters[ticket])
             batch.append((ticket, letters.pop(ticket)))
     return tuple(batch)

@@ -97,8 +97,8 @@ def open_reaches(envelopes: Iterable[bytes], sites: SiteList, call: bytes) -> di
     """
     found = dict(messages.verify(envelope, Reach) for envelope in envelopes)
     expected = (call, sites.number, sites.digest, len(sites.sites))
-    for signer, one in found.items():
-        if signer not in sites.sites or (one.call, one.number, one.digest, len(one.results)) != expected:
+    for signer, reach in found.items():
+        if signer not in sites.sites or (reach.call, reach.number, reach.digest, len(reach.results)) != expected:
             raise MalformedMessage("an answer belongs to another roll call or site list")
     return found
 
@@ -106,27 +106,30 @@ def open_reaches(envelopes: Iterable[bytes], sites: SiteList, call: bytes) -> di
 def line_up(sites: SiteList, reaches: Mapping[bytes, Reach]) -> LineUp:
     """Determines the members and rosters of a round from the sites' answers to a roll call."""
     study = sites.invitation.study
-    saw = {one: dict(zip(sites.sites, reach.results, strict=True)) for one, reach in reaches.items()}
-    rest, left_out = set(saw), {}
+    reached, direct = {}, {}  # by the ids of the calling and the called site
+    for caller, reach in reaches.items():
+        for called, result in zip(sites.sites, reach.results, strict=True):
+            reached[caller, called], direct[caller, called] = result
+    rest, left_out = set(reaches), {}
 
     def commonest(site: bytes, failures: list[Direct]) -> str:
         [(failure, count)] = Counter(sorted(failures)).most_common(1)
         place = sites.sites[site].place
         return f"{count} of {len(rest) - 1} sites " + SEEN[failure].format(place and f"{place.host}:{place.port}")
 
-    while failed := Counter(a for a in rest for b in rest - {a} if not (saw[a][b][0] and saw[b][a][0])):
+    while failed := Counter(a for a in rest for b in rest - {a} if not (reached[a, b] and reached[b, a])):
         for site in (site for site, count in failed.items() if count == max(failed.values())):
-            if failures := [saw[other][site][1] for other in rest - {site} if not saw[other][site][0]]:
+            if failures := [direct[other, site] for other in rest - {site} if not reached[other, site]]:
                 relay = "no relay brought an answer" if study.relays else "the study has no relay"
                 left_out[site] = f"{commonest(site, failures)}, and {relay}"
             else:
-                missed = sites.names({other for other in rest - {site} if not saw[site][other][0]})
+                missed = sites.names({other for other in rest - {site} if not reached[site, other]})
                 left_out[site] = f"its own calls do not reach {missed}"
         rest -= left_out.keys()
 
     relayed = {}
     for site in rest:
-        failures = [direct for other in rest - {site} if (direct := saw[other][site][1]) > Direct.NO_PORT]
+        failures = [direct[other, site] for other in rest - {site} if direct[other, site] > Direct.NO_PORT]
         if 2 * len(failures) >= len(rest):
             relayed[site] = commonest(site, failures)
     rosters = _rosters(sites, rest)
@@ -134,7 +137,7 @@ def line_up(sites: SiteList, reaches: Mapping[bytes, Reach]) -> LineUp:
     if len(rest) >= study.start.least:
         small = f"no cluster of its rows has {study.minimum_size} rows from {study.start.least} sites"
         left_out |= dict.fromkeys(rest - members, small)
-    unexplained = frozenset(b for a in members for b in sites.sites if saw[a][b][0] and b not in saw)
+    unexplained = frozenset(b for a in members for b in sites.sites if reached[a, b] and b not in reaches)
     return LineUp(
         sites=sites, members=members, rosters=rosters, left_out=left_out, relayed=relayed, unexplained=unexplained
     )

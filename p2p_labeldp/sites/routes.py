@@ -72,7 +72,7 @@ class Routes:
         self._answer = answer
         self._client = client
         self._routes = [None, *relays]  # None is the direct route
-        self._worked: dict[bytes, ServiceClient | None] = {}
+        self._last_route: dict[bytes, ServiceClient | None] = {}
         self._nonces = NonceCache(relay.NONCES)
 
     async def ask(self, site: bytes, message: Record, kind: type[R], *, timeout: float, anew: bool = False) -> R:
@@ -81,7 +81,7 @@ class Routes:
         ``timeout`` (seconds) applies only to the direct route, because a relay reports an absent site itself. The route
         that worked last is tried first. With ``anew``, the direct route is tried first.
         """
-        first = None if anew else self._worked.get(site)
+        first = None if anew else self._last_route.get(site)
         for route in sorted(self._routes, key=lambda route: route is not first):
             try:
                 reply = await self._exchange(route, site, messages.encode(message), timeout)
@@ -91,7 +91,7 @@ class Routes:
                 continue
             if route is None:
                 self.direct[site] = Direct.ANSWERED
-            self._worked[site] = route
+            self._last_route[site] = route
             return messages.expect(reply, kind)
         raise PeerUnreachable("no route to the site")
 
@@ -99,16 +99,16 @@ class Routes:
         sites = self._sites()
         if site not in sites.sites:
             raise _Failed(Direct.FORBIDDEN)
-        listed, study, once = sites.sites[site], sites.invitation.digest, Keys(os.urandom(32))
+        listed, study, reply_keys = sites.sites[site], sites.invitation.digest, Keys(os.urandom(32))
         to = route or Address(site, *await self._resolve(listed.place, timeout))
-        letter = Letter(site, once.sealing_public, time.time(), body)
+        letter = Letter(site, reply_keys.sealing_public, time.time(), body)
         sealed = letters.seal(letter, keys=self._keys, public=listed.sealing_key, study=study)
         if isinstance(to, Address):
             sealed = await self._client.post(self._keys.signing_key, to, sealed, timeout=timeout)
         else:
             sealed = (await to.ask(Forward(site, sealed), Data)).body
-        signer, reply = letters.unseal(sealed, keys=once, study=study)
-        if (signer, reply.to) != (site, once.sealing_public):
+        signer, reply = letters.unseal(sealed, keys=reply_keys, study=study)
+        if (signer, reply.to) != (site, reply_keys.sealing_public):
             raise AuthenticationFailed("the reply is from another site, or to another letter")
         return reply.body
 

@@ -45,9 +45,9 @@ async def take_part(
     study, peers = invitation.study, tuple((row.keys.peer_id, row.cluster) for row in state.rows)
     async with AsyncExitStack() as stack:
         services = [(study.learner, invitation.learner), *zip(study.relays, invitation.relays, strict=True)]
-        learner, *relays = [await stack.enter_async_context(ServiceClient(*one, keys)) for one in services]
+        learner, *relays = [await stack.enter_async_context(ServiceClient(*service, keys)) for service in services]
         # Fetching has separate clients: otherwise outgoing letters could use up all connections, and none is fetched.
-        mailboxes = [await stack.enter_async_context(ServiceClient(*one, keys)) for one in services[1:]]
+        mailboxes = [await stack.enter_async_context(ServiceClient(*service, keys)) for service in services[1:]]
         client = await stack.enter_async_context(HttpClient())
         application = Application(invitation.digest, name, keys.sealing_public, place, peers)
         site = Site(state, application, learner=learner, relays=relays, client=client, say=say)
@@ -117,9 +117,8 @@ class Site:
         state, progress = self._state, self._state.progress
         while progress.now.ending is None:
             if progress.now.opening is not None:
-                self._round = SiteRound(
-                    state, opening.verify(progress.now.opening, state.sites, state.keys), self.routes
-                )
+                agreed = opening.verify(progress.now.opening, state.sites, state.keys)
+                self._round = SiteRound(state, agreed, self.routes)
                 await self._run_round(self._round)
             elif state.spent():
                 raise LabelAlreadyReleased("labels were already exchanged in a round that is not known to be void")

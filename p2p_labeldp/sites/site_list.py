@@ -100,7 +100,7 @@ class SiteList:
 
     def names(self, ids: set[bytes] | frozenset[bytes]) -> str:
         """Returns the names of these sites as text."""
-        return ", ".join(sorted(self.sites[one].name for one in ids))
+        return ", ".join(sorted(self.sites[site].name for site in ids))
 
     def version(self, number: int) -> SiteList:
         """Returns the site list with only its first ``number`` entries. A shortened list has no signature."""

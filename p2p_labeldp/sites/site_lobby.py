@@ -38,14 +38,14 @@ class SiteLobby:
         self._learner = learner
         self._routes = routes
         self._show = Changes(say)
-        self._heard = -math.inf  # when the learner last counted this site as present
+        self._present_at = -math.inf  # when the learner last counted this site as present
         self._call = self._reach = b""
         self._why = "this site had no contact with the learner"
 
     def pong(self, ping: Ping) -> Pong:
         """Tells another site whether this site waits in the lobby, and sends the site list if theirs differs."""
         sites = self._state.sites
-        waiting = time.monotonic() - self._heard < absent_after(self._study)
+        waiting = time.monotonic() - self._present_at < absent_after(self._study)
         return Pong(waiting, b"" if ping.digest == sites.digest else sites.envelope)
 
     async def wait(self) -> str | None:
@@ -57,7 +57,7 @@ class SiteLobby:
         try:
             return await first_of(self._wait(), self._answer_calls())
         finally:
-            self._heard, self._call, self._reach = -math.inf, b"", b""
+            self._present_at, self._call, self._reach = -math.inf, b"", b""
 
     async def _wait(self) -> str | None:
         state = self._state
@@ -98,7 +98,7 @@ class SiteLobby:
             self._why = f"its clock is {clock}; set it: timedatectl set-ntp true"
             own.append(f"this site      {self._why}")
         else:
-            self._heard, self._call = time.monotonic(), status.call
+            self._present_at, self._call = time.monotonic(), status.call
             self._why = status.left_out or ("it came too late" if status.over else "too few sites were present")
         self._show(*status.lines, *own)
         return status

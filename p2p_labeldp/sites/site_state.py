@@ -97,7 +97,7 @@ class SiteState:
 
     def attempts(self) -> int:
         """Returns the number of rounds in which labels were exchanged."""
-        return len({one for row in self.rows for one in row.rounds()})
+        return len({round_id for row in self.rows for round_id in row.rounds()})
 
 
 def confirmed(directory: Path, invitation: Invitation) -> bool:
@@ -133,9 +133,8 @@ def opened(directory: Path, invitation: Invitation, examples: Sequence[Example])
             raise ConfigurationError(f"{str(directory)!r} can't be used: {why}", field="--state") from exc
         progress = Saved(directory / PROGRESS, saved.read(directory / PROGRESS, Progress()))
         before, secret = progress.now, _secret(directory / "site.key")
-        table = hmac.digest(
-            derive_seed(secret, "table"), messages.encode([(one.features, one.label) for one in examples]), "sha256"
-        )
+        content = messages.encode([(example.features, example.label) for example in examples])
+        table = hmac.digest(derive_seed(secret, "table"), content, "sha256")
         bound = before.opening is not None or before.attempts > 0
         if bound and before.study != invitation.digest:
             raise LabelAlreadyReleased(f"{str(directory)!r} has been in a round of another study. Labels spent")

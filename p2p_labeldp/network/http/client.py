@@ -149,7 +149,7 @@ class HttpClient:
             now=self._clock(),
             nonce=os.urandom(NONCE_BYTES),
         )
-        question = signed["signature"]
+        request_signature = signed["signature"]
         self.traffic.messages_sent += 1
         self.traffic.bytes_sent += len(body)
         answer = await posting.post(
@@ -170,7 +170,7 @@ class HttpClient:
                 body=answer.body,
                 sender=to.peer_id,
                 recipient=key.peer_id,
-                request_signature=question,
+                request_signature=request_signature,
             )
         except AuthenticationFailed as error:
             raise PeerUnreachable(f"{format_address(to)} gave no answer that verifies: {error.detail}") from error

@@ -140,7 +140,7 @@ def _bindable_socket(info: Any) -> socket.socket:
 
     So two connections from one address can have the same port if they have different destinations.
     """
-    made = socket.socket(*info[:3])
+    sock = socket.socket(*info[:3])
     if hasattr(socket, "SO_BINDTODEVICE"):  # Linux
-        made.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
-    return made
+        sock.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
+    return sock

@@ -26,14 +26,14 @@ class Secured(asyncio.Protocol):
 
     def __init__(self, inner: asyncio.Protocol, tls: ssl.SSLContext) -> None:
         self._inner = inner
-        self._came, self._goes = ssl.MemoryBIO(), ssl.MemoryBIO()
-        self._object = tls.wrap_bio(self._came, self._goes, server_side=True)
-        self._shaken = False
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._tls = tls.wrap_bio(self._incoming, self._outgoing, server_side=True)
+        self._handshake_done = False
         self._plain: asyncio.Transport | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._plain = cast(asyncio.Transport, transport)  # uvloop's transports are no subclass
-        self._inner.connection_made(_Sealed(self, self._plain))
+        self._inner.connection_made(_TlsTransport(self, self._plain))
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._inner.connection_lost(exc)
@@ -46,13 +46,13 @@ class Secured(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         assert self._plain is not None
-        self._came.write(data)
+        self._incoming.write(data)
         try:
-            if not self._shaken:
-                self._object.do_handshake()
-                self._shaken = True
+            if not self._handshake_done:
+                self._tls.do_handshake()
+                self._handshake_done = True
             while not self._plain.is_closing():
-                piece = self._object.read(_PIECE_BYTES)
+                piece = self._tls.read(_PIECE_BYTES)
                 if not piece:  # the client has closed its side
                     self._plain.close()
                     break
@@ -66,26 +66,26 @@ class Secured(asyncio.Protocol):
 
     def write(self, data: bytes) -> None:
         """Encrypts and sends ``data``. Before the handshake nothing can be sent."""
-        if self._shaken:
-            self._object.write(data)
+        if self._handshake_done:
+            self._tls.write(data)
             self._send()
 
     def close(self) -> None:
         """Tells the client that nothing follows, and closes the connection when everything is sent."""
         assert self._plain is not None
-        if self._shaken:
+        if self._handshake_done:
             with suppress(ssl.SSLError):  # raised because the client has not closed its side yet
-                self._object.unwrap()
+                self._tls.unwrap()
             self._send()
         self._plain.close()
 
     def _send(self) -> None:
         assert self._plain is not None
-        if self._goes.pending and not self._plain.is_closing():
-            self._plain.write(self._goes.read())
+        if self._outgoing.pending and not self._plain.is_closing():
+            self._plain.write(self._outgoing.read())
 
 
-class _Sealed(asyncio.Transport):
+class _TlsTransport(asyncio.Transport):
     """Transport that encrypts everything written to it with TLS."""
 
     def __init__(self, secured: Secured, plain: asyncio.Transport) -> None:

@@ -201,7 +201,7 @@ class Directory:
         known[peer_id] = Contact(peer_id, cluster, at)
         if len(known) > CONTACTS_PER_CLUSTER:
             nearest = nearest_first(known, meeting_point(self._round_id, cluster))[0]
-            del known[next(one for one in known if one != nearest)]
+            del known[next(other for other in known if other != nearest)]
 
     def reply(self, digest: Digest, sender: bytes, rng: random.Random) -> Offer:
         """Replies to a gossip digest, in which the sender lists the records that it has.
@@ -218,9 +218,9 @@ class Directory:
         if digest.cluster >= self._clusters:
             raise MalformedMessage(f"digest for cluster {digest.cluster}; the round has {self._clusters}")
         point = meeting_point(self._round_id, digest.cluster)
-        kept = self.contacts.get(digest.cluster, {})
-        ids = nearest_first([one for one in kept if one != sender], point)
-        found = [kept[one] for one in _first_and_any(ids, 1, OWN - 1, rng)]
+        contacts = self.contacts.get(digest.cluster, {})
+        ids = nearest_first([peer for peer in contacts if peer != sender], point)
+        found = [contacts[peer] for peer in _first_and_random(ids, 1, OWN - 1, rng)]
         found += self._to_ask_next(digest.cluster, sender, point, rng)
         if digest.at is not None:
             self.meet(sender, digest.cluster, digest.at)
@@ -228,10 +228,13 @@ class Directory:
 
     def _to_ask_next(self, cluster: int, sender: bytes, point: bytes, rng: random.Random) -> list[Contact]:
         """Chooses peers that may know members of ``cluster``: the nearest to its rendezvous point, and random ones."""
-        others = {one.peer_id: one for c, kept in self.contacts.items() if c != cluster for one in kept.values()}
-        ids = nearest_first([one for one in (*self.mates.signers, *others) if one != sender], point)
-        named = [others.get(one) or self.mates.get(one) for one in _first_and_any(ids, NEAR, FAR, rng)]
-        return [contact_of(one) if isinstance(one, Entry) else one for one in named if one is not None]
+        others: dict[bytes, Contact] = {}
+        for other_cluster, contacts in self.contacts.items():
+            if other_cluster != cluster:
+                others |= contacts
+        ids = nearest_first([peer for peer in (*self.mates.signers, *others) if peer != sender], point)
+        named = [others.get(peer) or self.mates.get(peer) for peer in _first_and_random(ids, NEAR, FAR, rng)]
+        return [contact_of(peer) if isinstance(peer, Entry) else peer for peer in named if peer is not None]
 
     def some_contact(self, rng: random.Random) -> Contact | None:
         """Returns a random contact of a random other cluster, or None."""
@@ -245,6 +248,6 @@ class Directory:
         return self.mates.get(peer_id)
 
 
-def _first_and_any(ids: list[bytes], first: int, any_other: int, rng: random.Random) -> list[bytes]:
+def _first_and_random(ids: list[bytes], first: int, any_other: int, rng: random.Random) -> list[bytes]:
     rest = ids[first:]
     return ids[:first] + rng.sample(rest, min(any_other, len(rest)))

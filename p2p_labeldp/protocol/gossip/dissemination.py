@@ -117,10 +117,11 @@ class Dissemination:
         self._name = name
         self._directory = directory
         self._own = own
-        self._me = next(iter(directory.mates)).signer
+        own_entry = next(iter(directory.mates))
+        self._me = own_entry.signer
         self._round_id = round_id
         self._learner = learner
-        self._place = contact_of(next(iter(directory.mates))).at
+        self._place = contact_of(own_entry).at
         self._point = meeting_point(round_id, directory.cluster)
         self._strangers = OtherClusters(
             directory=directory, me=self._me, first_contacts=contacts, point=self._point, rng=rng
@@ -137,8 +138,8 @@ class Dissemination:
         self._proof: Contradiction | None = None
         self._roster_asked: set[bytes] = set()
         self._quiet = 0
-        self._let_pass = False  # whether the last tick was skipped to wait for a reply
-        self._took = 0.0  # seconds that the last exchanges took, on average
+        self._skipped_tick = False  # whether the last tick was skipped to wait for a reply
+        self._reply_seconds = 0.0  # seconds that the last exchanges took, on average
         self._busy_times, self._max_hub_visits = BUSY_TIMES, dict(HUB_VISITS)
         self.told_by: set[bytes] = set()  # members that have told this peer which members they know
         self._pending: collections.Counter[Topic] = collections.Counter()
@@ -148,15 +149,15 @@ class Dissemination:
         """Starts the next gossip exchanges of peer records, and sets the gossip timer again."""
         self._follow_ups = FOLLOW_UPS
         self._more_strangers = LONELY_STRANGERS - 1
-        waits = self._pending[Topic.DIRECTORY]
-        if waits and not self._let_pass and len(self._directory.mates) > 1:
+        pending = self._pending[Topic.DIRECTORY]
+        if pending and not self._skipped_tick and len(self._directory.mates) > 1:
             # On a busy computer, all peers wait for replies, and more requests would delay these. Only a peer that
             # knows no other member continues.
-            self._let_pass = True
+            self._skipped_tick = True
             self._machine.set_alarm(ALARM, now + self._jitter(self._period))
             return
-        self._let_pass = False
-        if waits < MAX_PENDING[Topic.DIRECTORY]:
+        self._skipped_tick = False
+        if pending < MAX_PENDING[Topic.DIRECTORY]:
             for to in self._directory_targets():
                 self._open(to, Topic.DIRECTORY, now)
         self._pause(now)
@@ -170,7 +171,7 @@ class Dissemination:
         if self._pending[Topic.CLOSING] < MAX_PENDING[Topic.CLOSING]:
             member = self._hub(Topic.CLOSING, members)
             if member is None:
-                member = self._rng.choice([one for one in members if one != self._me])
+                member = self._rng.choice([other for other in members if other != self._me])
             entry = self._directory.find(member)
             if entry is not None:
                 self._open(address_of(entry), Topic.CLOSING, now)
@@ -206,12 +207,12 @@ class Dissemination:
             if entry is None:
                 continue
 
-            def shown(reply: AnyMessage | None, _reason: str, now: float) -> None:
+            def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
                 if isinstance(reply, RosterReply):
                     self._on_roster(reply, now)
 
             request = GetRoster(self._round_id, self._directory.cluster)
-            self._machine.send(address_of(entry), request, shown, now, now + self._patience())
+            self._machine.send(address_of(entry), request, on_reply, now, now + self._patience())
             return
 
     def spread(self, proof: Contradiction, members: tuple[bytes, ...], now: float) -> None:
@@ -229,23 +230,23 @@ class Dissemination:
         """Speeds gossip up, if necessary, so that all records can spread in ``within`` seconds."""
         self._quiet = 0
         if self.closing is not None and self.closing.timed:
-            self._took, self._busy_times = 0.0, TIMED_BUSY_TIMES
+            self._reply_seconds, self._busy_times = 0.0, TIMED_BUSY_TIMES
             self._max_hub_visits[Topic.CLOSING] = TIMED_HUB_VISITS
         self._period = min(self._period, within / TICKS_A_PHASE)
         self._machine.set_alarm(ALARM, now + self._rng.random() * FIRST_TICK_PERIODS * self._period)
 
     def _pause(self, now: float) -> None:
-        rest = len(self._directory.mates) >= self._enough  # with too few members, the pace stays
-        pause = self._period * (min(1 << self._quiet, SLOWEST) if rest else 1)
+        may_slow_down = len(self._directory.mates) >= self._enough  # with too few members, the pace stays
+        pause = self._period * (min(1 << self._quiet, SLOWEST) if may_slow_down else 1)
         if now < self._slow_until:
             pause = SLOWEST * self._period
         self._quiet = min(self._quiet + 1, SLOWEST)
         self._machine.set_alarm(ALARM, now + self._jitter(pause))
 
     def _jitter(self, seconds: float) -> float:
-        return max(seconds, self._busy_times * self._took) * self._rng.uniform(*JITTER)
+        return max(seconds, self._busy_times * self._reply_seconds) * self._rng.uniform(*JITTER)
 
-    def _news(self, now: float) -> None:
+    def _restore_pace(self, now: float) -> None:
         self._quiet = 0
         if now >= self._slow_until:
             self._machine.hasten_alarm(ALARM, now + self._jitter(self._period))
@@ -256,20 +257,20 @@ class Dissemination:
         If the known members have no new records, or are too few for a cluster, there may be members that none of them
         knows. Only peers of other clusters can name these.
         """
-        mates = self._directory.mates
-        entry = mates.any_but(self._me, self._rng)
+        members = self._directory.mates
+        entry = members.any_but(self._me, self._rng)
         if entry is None:
             return self._stranger()
-        hub = self._hub(Topic.DIRECTORY, list(mates.signers))
-        mate = address_of(entry if hub is None else mates.get(hub) or entry)
+        hub = self._hub(Topic.DIRECTORY, list(members.signers))
+        partner = address_of(entry if hub is None else members.get(hub) or entry)
         if self.complete_roster:
-            return [mate]
-        if len(mates) <= FEW_MATES:
-            return [mate, *self._stranger()]
-        seeks = len(mates) < self._enough or self._quiet
-        if seeks and self._rng.random() < min(STRANGER_SHARE, SEEKERS / len(mates)):
-            return self._stranger() or [mate]
-        return [mate]
+            return [partner]
+        if len(members) <= FEW_MATES:
+            return [partner, *self._stranger()]
+        seeks = len(members) < self._enough or self._quiet
+        if seeks and self._rng.random() < min(STRANGER_SHARE, SEEKERS / len(members)):
+            return self._stranger() or [partner]
+        return [partner]
 
     def _stranger(self) -> list[Address]:
         stranger = self._strangers.next()
@@ -279,27 +280,27 @@ class Dissemination:
         """Starts a gossip exchange by sending a digest. With ``in_full``, the digest always lists the ids of all
         records: for a newly found member, or a member whose set of records has another hash."""
         salt = draw_salt(self._rng)
-        mate = to.peer_id in self._directory.mates
+        is_member = to.peer_id in self._directory.mates
         known = self._known(topic)
         assert known is not None  # there is no gossip about ready records before the roster
         have = root = b""
         records: tuple[bytes, ...] = ()
-        if mate and self._quiet and topic is Topic.DIRECTORY and not in_full:
+        if is_member and self._quiet and topic is Topic.DIRECTORY and not in_full:
             root = known.root(salt)
-        elif mate or in_full or self._strangers.is_first_contact(to):
+        elif is_member or in_full or self._strangers.is_first_contact(to):
             have = known.have(salt)
-            if mate or in_full:
+            if is_member or in_full:
                 records = known.if_small(of=self._expected(topic))
-        at = None if mate else self._place
+        at = None if is_member else self._place
         start, cluster = self._round_id[:ROUND_START_BYTES], self._directory.cluster
         digest = Digest(start, topic, cluster, have, records, salt, at, root)
 
         began = now
 
-        def offered(reply: AnyMessage | None, _reason: str, now: float) -> None:
+        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             self._pending[topic] -= 1
             if reply is not None:
-                self._took = (self._took + now - began) / 2
+                self._reply_seconds = (self._reply_seconds + now - began) / 2
             not_yet = reply is None or (isinstance(reply, Refusal) and reply.retry)  # no process, or no round so far
             if not_yet:
                 self._strangers.not_yet(to)
@@ -308,7 +309,7 @@ class Dissemination:
             if isinstance(reply, Contradiction):
                 self._on_proof(reply, now)
             if not isinstance(reply, Offer):
-                if mate and (reply is None or topic is Topic.CLOSING):
+                if is_member and (reply is None or topic is Topic.CLOSING):
                     self._done_with_hubs(topic, now)
                 return
             if reply.differs and root:
@@ -319,9 +320,9 @@ class Dissemination:
             if topic is Topic.DIRECTORY:
                 if to.peer_id in self._directory.mates:
                     self.told_by.add(to.peer_id)
-                self._heard(to, reply, now)
+                self._follow_up(to, reply, now)
                 if records:
-                    self._news(now)  # the other peer has new records now, so gossip continues at the normal pace
+                    self._restore_pace(now)  # the partner lacked records, so gossip is not finished
             elif not news:  # a hub without a new ready record is useless; while joining, it can still be new itself
                 self._done_with_hubs(topic, now)
             if records:
@@ -329,12 +330,12 @@ class Dissemination:
                 self._machine.send(to, push, lambda *_: None, now, now + self._patience())
 
         self._pending[topic] += 1
-        self._machine.send(to, digest, offered, now, now + self._patience())
+        self._machine.send(to, digest, on_reply, now, now + self._patience())
 
     def _patience(self) -> float:
         return max(MIN_PATIENCE_SECONDS, PATIENCE_PERIODS * self._period)
 
-    def _heard(self, to: Address, reply: Offer, now: float) -> None:
+    def _follow_up(self, to: Address, reply: Offer, now: float) -> None:
         """Notes the peers that a reply names, and at once starts an exchange with a named member of this cluster. If
         there is none and this peer knows no other member, it asks a peer of another cluster."""
         self._strangers.heard(to, reply)
@@ -359,11 +360,10 @@ class Dissemination:
         return self._enough if topic is Topic.DIRECTORY or self.closing is None else self.closing.size
 
     def _select(self, topic: Topic, wanted: bytes, salt: int) -> tuple[bytes, ...]:
-        if not wanted:
-            return ()
         known = self._known(topic)
-        with suppress(MalformedMessage):
-            return () if known is None else known.select(wanted, salt)
+        if wanted and known is not None:
+            with suppress(MalformedMessage):
+                return known.select(wanted, salt)
         return ()
 
     def _absorb(self, topic: Topic, envelopes: tuple[bytes, ...], now: float) -> int:
@@ -380,7 +380,7 @@ class Dissemination:
             self._machine.observe(Rejected(peer=self._name, at=now, about=about))
         if news:
             if topic is Topic.DIRECTORY:  # in the closing phase, the pace is constant
-                self._news(now)
+                self._restore_pace(now)
             self._on_news(now)
         return news
 

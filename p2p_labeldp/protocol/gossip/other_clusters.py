@@ -46,7 +46,7 @@ class OtherClusters:
         self._first_to_ask = list(first_contacts)
         self._point = point
         self._rng = rng
-        self._meeting: list[Address] = []  # peers that replied, nearest to the rendezvous point first
+        self._nearest: list[Address] = []  # peers that replied, nearest to the rendezvous point first
         self._leads: list[Contact] = []  # members of the cluster first, then nearest first
         self._asked: set[bytes] = set()  # peers that were asked, with or without a reply
 
@@ -65,10 +65,10 @@ class OtherClusters:
         lead = self._lead()
         if lead is not None:
             return address_at(lead)
-        if self._meeting and self._rng.random() < MEETING_SHARE:
-            return self._rng.choice(self._meeting)
-        stranger = self._directory.some_contact(self._rng)
-        return None if stranger is None else address_at(stranger)
+        if self._nearest and self._rng.random() < MEETING_SHARE:
+            return self._rng.choice(self._nearest)
+        contact = self._directory.some_contact(self._rng)
+        return None if contact is None else address_at(contact)
 
     def next_of_ours(self) -> Address | None:
         """Returns a member of this peer's cluster that another peer named and that was not asked yet, or None."""
@@ -78,7 +78,7 @@ class OtherClusters:
     def _lead(self, *, of_ours: bool = False) -> Contact | None:
         """Removes and returns the next contact that other peers named, skipping known members; None if there is none.
         With ``of_ours``, only contacts said to be in this peer's cluster count."""
-        self._leads = [one for one in self._leads if one.peer_id not in self._directory.mates]
+        self._leads = [lead for lead in self._leads if lead.peer_id not in self._directory.mates]
         if not self._leads or (of_ours and self._leads[0].cluster != self._directory.cluster):
             return None
         return self._leads.pop(0)
@@ -97,13 +97,12 @@ class OtherClusters:
         directory = self._directory
         if reply.cluster is not None and one.peer_id not in directory.mates:
             directory.meet(one.peer_id, reply.cluster, Place(one.host, one.port))
-            near = sorted({*self._meeting, one}, key=lambda each: distance(each.peer_id, self._point))
-            self._meeting = near[:MEETING]
+            near = sorted({*self._nearest, one}, key=lambda peer: distance(peer.peer_id, self._point))
+            self._nearest = near[:MEETING]
         self._asked.add(one.peer_id)
         if reply.contacts:
             known = {self._me, *self._asked, *(lead.peer_id for lead in self._leads)}
-            self._leads += [
-                each for each in reply.contacts if not (each.peer_id in known or each.peer_id in directory.mates)
-            ]
-            self._leads.sort(key=lambda each: (each.cluster != directory.cluster, distance(each.peer_id, self._point)))
+            unknown = (contact for contact in reply.contacts if contact.peer_id not in known)
+            self._leads += [contact for contact in unknown if contact.peer_id not in directory.mates]
+            self._leads.sort(key=lambda peer: (peer.cluster != directory.cluster, distance(peer.peer_id, self._point)))
             del self._leads[MAX_LEADS:]

@@ -173,7 +173,7 @@ class GossipSet(Generic[Content]):
         self._by_signer: dict[bytes, Entry[Content]] = {}
         self._sorted: bytes | None = None  # all names; None after a change
         self._older: dict[bytes, dict[int, bytes]] = {}  # signer -> sequence -> name of the replaced record
-        self._struck: set[bytes] = set()
+        self._excluded: set[bytes] = set()
         self._refused: set[bytes] = set()  # names of contradictory or older records, which are not requested again
         self._contradicted: dict[bytes, bytes] = {}  # name of each of two contradictory records -> the other one
         self._capacity = capacity
@@ -206,14 +206,14 @@ class GossipSet(Generic[Content]):
 
     def has_struck(self, signer: bytes) -> bool:
         """Whether the signer is excluded."""
-        return signer in self._struck
+        return signer in self._excluded
 
     def knows(self, entry: Entry[Content]) -> bool:
         """Whether exactly this record is in the set or was refused by it."""
         known = self._by_signer.get(entry.signer)
         if known is not None and known.envelope == entry.envelope:
             return True
-        return bool(self._refused) and entry.name in self._refused
+        return entry.name in self._refused
 
     def add(self, entry: Entry[Content]) -> bool:
         """Adds a verified record. Returns whether the set changed.
@@ -223,7 +223,7 @@ class GossipSet(Generic[Content]):
             MalformedMessage: The set is full, or it has a newer record of the signer.
         """
         signer = entry.signer
-        if signer in self._struck:
+        if signer in self._excluded:
             self._refuse(entry.name)
             raise AuthenticationFailed("the signer is excluded because it signed contradictory records")
         known = self._by_signer.get(signer)
@@ -231,7 +231,7 @@ class GossipSet(Generic[Content]):
             if entry.envelope == known.envelope:
                 return False
             self._replace(known, entry)
-        elif len(self._entries) + len(self._struck) >= self._capacity:
+        elif len(self._entries) + len(self._excluded) >= self._capacity:
             raise MalformedMessage(f"more than {self._capacity} records for one cluster")
         self._by_signer[signer] = entry
         self._entries.append(entry)
@@ -242,7 +242,7 @@ class GossipSet(Generic[Content]):
     def _replace(self, known: Entry[Content], entry: Entry[Content]) -> None:
         """Removes the known record if ``entry`` is newer."""
         self._check_history(entry, known)
-        older, newer = sorted((entry, known), key=lambda both: both.content.sequence)
+        older, newer = sorted((entry, known), key=lambda record: record.content.sequence)
         self._older.setdefault(entry.signer, {})[older.content.sequence] = older.name
         self._refuse(older.name)
         if newer is known:
@@ -268,7 +268,7 @@ class GossipSet(Generic[Content]):
 
     def strike(self, signer: bytes) -> None:
         """Excludes a signer: removes its record and refuses later ones."""
-        self._struck.add(signer)
+        self._excluded.add(signer)
         self._older.pop(signer, None)
         known = self.get(signer)
         if known is not None:
@@ -278,7 +278,7 @@ class GossipSet(Generic[Content]):
     def _drop(self, entry: Entry[Content]) -> None:
         del self._by_signer[entry.signer]
         self._entries.remove(entry)
-        self._words = array("Q", [one.word for one in self])
+        self._words = array("Q", [remaining.word for remaining in self])
         self._sorted = None
 
     def _refuse(self, name: bytes) -> None:
@@ -326,7 +326,7 @@ class GossipSet(Generic[Content]):
         """
         theirs, ours = set(split_ids(have)), salted_ids(memoryview(self._words), salt)
         lacking = [other for name, other in self._contradicted.items() if salted_id(name, salt) in theirs]
-        lacking += [self._entries[i].envelope for i, there in enumerate(ours) if there not in theirs]
+        lacking += [self._entries[i].envelope for i, record_id in enumerate(ours) if record_id not in theirs]
         wanted = theirs.difference(ours)
         if wanted:
             wanted.difference_update([salted_id(name, salt) for name in self._refused])
@@ -338,7 +338,7 @@ class GossipSet(Generic[Content]):
         if not wanted:
             return ()
         ours = salted_ids(memoryview(self._words), salt)
-        return bounded([self._entries[i].envelope for i, there in enumerate(ours) if there in wanted])
+        return bounded([self._entries[i].envelope for i, record_id in enumerate(ours) if record_id in wanted])
 
 
 def bounded(envelopes: list[bytes]) -> tuple[bytes, ...]:

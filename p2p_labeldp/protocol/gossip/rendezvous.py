@@ -32,7 +32,7 @@ def distance(peer_id: bytes, point: bytes) -> int:
 
 def nearest_first(ids: Iterable[bytes], point: bytes) -> list[bytes]:
     """Sorts ids by their XOR distance to ``point``."""
-    return sorted(ids, key=lambda one: distance(one, point))
+    return sorted(ids, key=lambda peer_id: distance(peer_id, point))
 
 
 def hubs(members: Collection[bytes], point: bytes) -> list[bytes]:

@@ -108,9 +108,9 @@ class Collector(StateMachine):
         self._round_keys: KeyRing | None = round_keys
         self._deadlines = opened.manifest.deadlines
         self._period = opened.manifest.gossip_period
-        self._census = PeerRecords()
+        self._records = PeerRecords()
         self._gathering = gathering = PeerDiscovery(
-            machine=self, census=self._census, opened=opened, keys=keys, rng=rng, all_there=self._on_all_there
+            machine=self, census=self._records, opened=opened, keys=keys, rng=rng, all_there=self._on_all_there
         )
         self._early = early = EarlyEndings(machine=self, opened=opened, keys=keys, signed=self._on_timetable)
         self.accepts_from = self._deadlines.closing  # seconds since the round opened; a timetable makes it earlier
@@ -155,7 +155,7 @@ class Collector(StateMachine):
 
     @property
     def records(self) -> int:
-        return len(self._census)
+        return len(self._records)
 
     def start(self, now: float) -> None:
         """Opens the round, or resumes it after a restart."""
@@ -165,13 +165,13 @@ class Collector(StateMachine):
         for event in self._log:
             self._recall(event)
         if self._log and isinstance(last := self._log[-1], Rostered):  # it may have crashed before it published them
-            self._tell(last.at)
+            self._publish_rosters(last.at)
         if self.over:
             return
         if self.state is CollectorState.GATHERING:
-            again = now if self._log else now + self._period
+            first_pull = now if self._log else now + self._period
             join = max(d.join, now + RECOVERY_PERIODS * self._period) if self._log else d.join
-            self.set_alarm("pull", again)
+            self.set_alarm("pull", first_pull)
             self.set_alarm("final pull", join - self._period / 2)
             self.set_alarm("join", join)
         self._log = []
@@ -208,8 +208,6 @@ class Collector(StateMachine):
                 self._go("closing deadline")
             case Closed():
                 self._closed(event.at)
-            case _:
-                pass
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
@@ -251,8 +249,8 @@ class Collector(StateMachine):
     def _on_join_deadline(self, now: float) -> None:
         self._gathering.end()
         signed = []
-        for cluster in sorted(self._census):
-            entries = sorted(self._census.members(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
+        for cluster in sorted(self._records):
+            entries = sorted(self._records.members(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
             members = [entry.signer for entry in entries]
             try:
                 envelope, _ = rosters.make(self.opened, cluster=cluster, members=members, keys=self._keys)
@@ -260,15 +258,15 @@ class Collector(StateMachine):
                 self.observe(Rejected(peer=self.name, at=now, about=f"cluster {cluster}: {exc}"))
                 continue
             ordinals = tuple(entry.content.ordinal for entry in entries)
-            signed.append(SignedRoster(cluster, envelope, ordinals, self._census.proofs(cluster)))
+            signed.append(SignedRoster(cluster, envelope, ordinals, self._records.proofs(cluster)))
         self.persist(Rostered(peer=self.name, at=now, rosters=tuple(signed)))
-        for one in signed:
-            self._enter(one)
-        self._tell(now)
+        for roster in signed:
+            self._enter(roster)
+        self._publish_rosters(now)
         self._go("rosters signed")
         if now < self._deadlines.join:
-            known = self._census
-            self._early.begin([(self.rosters.get(one), known.members(one)) for one in known], now)
+            known = self._records
+            self._early.begin([(self.rosters.get(cluster), known.members(cluster)) for cluster in known], now)
 
     def _on_all_there(self, now: float) -> None:
         """Ends the join phase before its deadline, because all expected peers have joined."""
@@ -283,14 +281,11 @@ class Collector(StateMachine):
         self.accepts_from = ends.exchange
         self.set_alarm("closing", ends.exchange)
 
-    def _tell(self, at: float) -> None:
+    def _publish_rosters(self, at: float) -> None:
         """Publishes the events about all rosters, which were signed at ``at``. A restart can publish the same again."""
         for roster in self.rosters.values():
-            for event in self._about(roster, at):
+            for event in roster.facts(by=self.name, at=at, name_of=self.name_of):
                 self.observe(event)
-
-    def _about(self, roster: ClusterRoster, at: float) -> Iterator[Event]:
-        return roster.facts(by=self.name, at=at, name_of=self.name_of)
 
     def retell(self, log: Iterable[Event]) -> Iterator[Event]:
         """Yields the public events from before the last restart, as far as ``log`` has them. A program that saves the
@@ -302,11 +297,9 @@ class Collector(StateMachine):
             match event:
                 case Rostered():
                     for signed in event.rosters:
-                        yield from self._about(self.rosters[signed.cluster], event.at)
+                        yield from self.rosters[signed.cluster].facts(by=self.name, at=event.at, name_of=self.name_of)
                 case AcceptedFrom():
                     yield from filter(None, [exported(event)])
-                case _:
-                    pass
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""

@@ -58,19 +58,18 @@ class EarlyEndings:
         self._to_deliver: dict[Address, list[Message]] = {}  # for each member, the next message first
         self._unheard: set[Address] = set()  # members that have not replied to their first message
         self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
-        self._again: list[Address] = []
+        self._to_retry: list[Address] = []
         self._pause = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
         self._waiting: deque[Address] = deque()  # members whose next message is due
         self._pending = 0
         self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
-        self._until = 0.0
 
     def begin(self, rosters: Iterable[tuple[ClusterRoster | None, list[PeerEntry]]], now: float) -> None:
         """Sends each member its roster, signed at ``now``, and the peer records of its cluster.
 
         Some records may not have reached all members yet. The roster is None for a cluster with a single peer.
         """
-        latest, least = self._opened.manifest.deadlines, self._opened.manifest.minimum_size
+        latest, minimum = self._opened.manifest.deadlines, self._opened.manifest.minimum_size
         self._began = now
         for roster, entries in rosters:
             members = list(map(address_of, entries))
@@ -79,11 +78,10 @@ class EarlyEndings:
             if roster is not None:
                 message = RosterReply(roster.envelope, roster.proofs, records=records)
             self._to_deliver.update({member: [message] for member in members})
-            if roster is not None and len(members) >= least:  # members of a smaller cluster do not accept its roster
+            if roster is not None and len(members) >= minimum:  # members of a smaller cluster do not accept its roster
                 self._clusters.append((roster.plan.holding_minimum, members))
         self._unheard = set(self._to_deliver)
-        self._until = min(now + latest.exchange - latest.join, latest.join)
-        self._machine.set_alarm(TIMETABLE_ALARM, self._until)
+        self._machine.set_alarm(TIMETABLE_ALARM, min(now + latest.exchange - latest.join, latest.join))
         self._deliver(self._to_deliver, now)
 
     def _deliver(self, members: Iterable[Address], now: float) -> None:
@@ -97,32 +95,32 @@ class EarlyEndings:
     def _send(self, member: Address, now: float) -> None:
         message = self._to_deliver[member][0]
 
-        def heard(reply: AnyMessage | None, _reason: str, now: float) -> None:
+        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             self._pending -= 1
             self._deliver((), now)
             if member in self._unheard:
                 self._unheard.remove(member)
                 if reply is not None:
                     self._delivery = now - self._began
-            left = self._to_deliver.get(member)
-            if left is None or left[0] is not message:
+            queue = self._to_deliver.get(member)
+            if queue is None or queue[0] is not message:
                 return
             if reply is None or (isinstance(reply, Refusal) and reply.retry):
-                self._again.append(member)
-                if len(self._again) == 1:
+                self._to_retry.append(member)
+                if len(self._to_retry) == 1:
                     self._machine.set_alarm(DELIVERY_ALARM, now + self._pause)
                 return
             if isinstance(message, RosterReply) and reply == Done():
                 self._accepted[member] = now - self._began
             self._confirmed(member, final=reply != Done(), now=now)
 
-        self._machine.send(member, message, heard, now, now + SEND_SECONDS)
+        self._machine.send(member, message, on_reply, now, now + SEND_SECONDS)
 
     def _confirmed(self, member: Address, *, final: bool, now: float) -> None:
         """Moves on to a member's next queued message. After a permanent refusal (``final``), drops all its messages."""
-        left = self._to_deliver[member]
-        del left[: len(left) if final else 1]
-        if left:
+        queue = self._to_deliver[member]
+        del queue[: len(queue) if final else 1]
+        if queue:
             self._deliver([member], now)
             return
         del self._to_deliver[member]
@@ -131,17 +129,17 @@ class EarlyEndings:
 
     def on_deliver(self, now: float) -> None:
         """Sends the roster or timetable again to members that did not reply or were not ready."""
-        again, self._again = self._again, []
-        self._deliver(again, now)
+        members, self._to_retry = self._to_retry, []
+        self._deliver(members, now)
 
     def on_timetable(self, now: float) -> None:
         """Signs and sends the timetable. The second call, at the end of the exchange phase, stops all deliveries."""
-        made = None
+        signed = None
         if self._clusters and all(
-            sum(member in self._accepted for member in members) >= least for least, members in self._clusters
+            sum(member in self._accepted for member in members) >= minimum for minimum, members in self._clusters
         ):
             acceptance = list(self._accepted.values())[int(PROMPT_SHARE * len(self._accepted))]
-            made = timetable.make(
+            signed = timetable.make(
                 self._opened,
                 now=now,
                 delivery=self._delivery,
@@ -150,15 +148,15 @@ class EarlyEndings:
                 acceptance=acceptance,
             )
         self._clusters = []
-        if made is None:
+        if signed is None:
             self.end()
             return
-        envelope, ends = made
+        envelope, ends = signed
         self._signed(envelope, ends, now)
         self._pause = min(self._pause, AGAIN_PERIODS * (ends.exchange - now))
         self._machine.set_alarm(TIMETABLE_ALARM, ends.exchange)
-        for left in self._to_deliver.values():
-            left.append(Begin(envelope))
+        for queue in self._to_deliver.values():
+            queue.append(Begin(envelope))
         self._to_deliver.update({member: [Begin(envelope)] for member in self._accepted})
         self._deliver(self._accepted, now)
 

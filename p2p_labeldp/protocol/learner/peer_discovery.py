@@ -65,7 +65,7 @@ class PeerDiscovery:
         all_there: Callable[[float], None] = lambda _now: None,
     ) -> None:
         self._machine = machine
-        self._census = census
+        self._records = census
         self._opened = opened
         self._terms = opened.manifest
         self._keys = keys
@@ -74,23 +74,21 @@ class PeerDiscovery:
         self._quiet: dict[int, int] = {}
         self._planned: set[int] = set()
         self._next_pull: dict[int, float] = {}
-        self._heard: list[tuple[bytes, str, int]] = []  # addresses not yet persisted
-        self._kept_heard = 0
+        self._unsaved: list[tuple[bytes, str, int]] = []  # addresses not yet persisted
+        self._saved_count = 0
         self._over = False
         self._all_there = all_there
         self._expected: set[bytes] = set()  # peers that requested the manifest, without a record yet
 
     def note(self, place: Address, now: float) -> None:
         """Records the address of a peer that requested the manifest."""
-        if self._census.has(place.peer_id):
+        if self._records.has(place.peer_id) or not self._contacts.add(place):
             return
-        noted = self._contacts.add(place)
-        if noted:
-            self._expected.add(place.peer_id)
-        if noted and len(self._heard) < CAPACITY:
-            self._heard.append((place.peer_id, place.host, place.port))
-            if self._kept_heard < FIRST_CONTACTS_A_TICK:  # a restarted learner needs only a few to find all others
-                self._keep_heard(now)
+        self._expected.add(place.peer_id)
+        if len(self._unsaved) < CAPACITY:
+            self._unsaved.append((place.peer_id, place.host, place.port))
+            if self._saved_count < FIRST_CONTACTS_A_TICK:  # a restarted learner needs only a few to find all others
+                self._save_addresses(now)
 
     def recall(self, heard: Heard) -> None:
         """Restores stored addresses after a restart."""
@@ -105,14 +103,14 @@ class PeerDiscovery:
         such peers per cluster, which finds 95 % of the missing clusters in one period, for any number of clusters. It
         also asks one member of each known cluster, less often if the last replies had no new records.
         """
-        self._keep_heard(now)  # once per period is enough: a restarted learner can find the latest addresses again
+        self._save_addresses(now)  # once per period is enough: a restarted learner can find the latest addresses again
         clusters = self._opened.clustering.count
-        wanted = ASKED_A_CLUSTER * clusters if len(list(self._census)) < clusters else 0
+        wanted = ASKED_A_CLUSTER * clusters if len(list(self._records)) < clusters else 0
         for contact in self._contacts.take(max(FIRST_CONTACTS_A_TICK, wanted)):
             self._pull(contact, None, now)
-        for cluster in self._census:
+        for cluster in self._records:
             if self._next_pull.get(cluster, 0.0) <= now:
-                self._pull(address_of(self._rng.choice(self._census.members(cluster))), cluster, now)
+                self._pull(address_of(self._rng.choice(self._records.members(cluster))), cluster, now)
                 pause = self._terms.gossip_period * min(1 << self._quiet.get(cluster, 0), SLOWEST_PULL)
                 self._next_pull[cluster] = now + pause
         self._plan_ahead()
@@ -125,8 +123,8 @@ class PeerDiscovery:
         malicious.
         """
         self._machine.clear_alarm("pull")
-        for cluster in self._census:
-            members = {entry.signer: entry for entry in self._census.members(cluster)}
+        for cluster in self._records:
+            members = {entry.signer: entry for entry in self._records.members(cluster)}
             chosen = hubs(members, meeting_point(self._opened.round_id, cluster))
             rest = [member for member in members if member not in chosen]
             for member in (*chosen, *self._rng.sample(rest, min(1, len(rest)))):
@@ -136,7 +134,7 @@ class PeerDiscovery:
         """Stops requesting records, and ignores replies that arrive later."""
         self._over = True
         self._machine.clear_alarm("pull")
-        self._heard = []
+        self._unsaved = []
 
     def records_for(self, member: bytes, cluster: int) -> tuple[bytes, ...]:
         """Returns the records that a member gets with its roster.
@@ -144,7 +142,7 @@ class PeerDiscovery:
         A peer with a wrong first contact is known only to the learner. Without its record, all members would refuse the
         roster. A local run sends no records, because all its contacts are right.
         """
-        known = self._census.of(cluster)
+        known = self._records.of(cluster)
         if self._terms.study or known is None or member not in known or len(known) > MAX_EARLY_MEMBERS:
             return ()
         return tuple(entry.envelope for entry in known)
@@ -153,12 +151,12 @@ class PeerDiscovery:
         """Requests the records of ``cluster`` from a peer. With None, the peer's cluster is unknown, and it sends its
         own record. Such a peer is asked again if it is silent, because it can be the only known member of its
         cluster."""
-        known = self._census.of(cluster or 0)
+        known = self._records.of(cluster or 0)
         salt = draw_salt(self._rng)
         have = b"" if known is None else known.have(salt)
         digest = Digest(self._opened.round_id[:ROUND_START_BYTES], Topic.DIRECTORY, cluster or 0, have, (), salt)
 
-        def offered(reply: AnyMessage | None, _reason: str, now: float) -> None:
+        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             if reply is None and cluster is None and not self._contacts.unheard(to):
                 self._expected.discard(to.peer_id)  # it is gone
             if isinstance(reply, Refusal) and not reply.retry:
@@ -167,7 +165,7 @@ class PeerDiscovery:
                 self._absorb(reply.records, cluster, now)
                 self._end_early(now)
 
-        self._machine.send(to, digest, offered, now, now + SEND_SECONDS)
+        self._machine.send(to, digest, on_reply, now, now + SEND_SECONDS)
 
     def take_record(self, message: Push, now: float) -> Message:
         """Adds a peer's own record, which the peer sends when it joins."""
@@ -183,9 +181,9 @@ class PeerDiscovery:
     def _end_early(self, now: float) -> None:
         """Ends the join phase if the learner has the records of ``quorum`` peers, waits for no other record, and no
         cluster is too large."""
-        if not 0 < self._terms.quorum <= len(self._census) or self._expected:
+        if not 0 < self._terms.quorum <= len(self._records) or self._expected:
             return
-        if all(len(self._census.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._census):
+        if all(len(self._records.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._records):
             self._all_there(now)
 
     def _absorb(self, envelopes: tuple[bytes, ...], pulled: int | None, now: float) -> None:
@@ -200,9 +198,9 @@ class PeerDiscovery:
                     now=now,
                     enrolment_key=self._terms.enrolment_key,
                 )
-                if self._census.knows(entry) or entry.content.cluster >= self._opened.clustering.count:
+                if self._records.knows(entry) or entry.content.cluster >= self._opened.clustering.count:
                     continue
-                news += self._census.add(entry)
+                news += self._records.add(entry)
                 self._contacts.remove(entry.signer)
                 self._expected.discard(entry.signer)
             except ProtocolError as exc:
@@ -211,11 +209,11 @@ class PeerDiscovery:
         if pulled is not None:
             self._quiet[pulled] = 0 if news else min(self._quiet.get(pulled, 0) + 1, 16)
 
-    def _keep_heard(self, now: float) -> None:
-        if self._heard:
-            self._machine.persist(Heard(peer=self._machine.name, at=now, addresses=tuple(self._heard)))
-            self._kept_heard += len(self._heard)
-            self._heard = []
+    def _save_addresses(self, now: float) -> None:
+        if self._unsaved:
+            self._machine.persist(Heard(peer=self._machine.name, at=now, addresses=tuple(self._unsaved)))
+            self._saved_count += len(self._unsaved)
+            self._unsaved = []
 
     def _plan_ahead(self) -> None:
         """Computes the privacy parameters of a cluster that seems complete, before its roster is needed.
@@ -223,8 +221,8 @@ class PeerDiscovery:
         This takes up to a second for a few hundred members. At the join deadline, that would delay all peers.
         """
         terms = self._terms
-        for cluster in self._census:
-            size = len(self._census.members(cluster))
+        for cluster in self._records:
+            size = len(self._records.members(cluster))
             if self._quiet.get(cluster, 0) and size not in self._planned and size >= terms.minimum_size:
                 self._planned.add(size)
                 roster.plan_for(size, terms)

@@ -66,10 +66,10 @@ class PeerRecords:
             added = self._clusters.setdefault(cluster, GossipSet()).add(entry)
         except AuthenticationFailed:
             if known is not None:
-                for one in {named, cluster}:
-                    proofs = self._proofs.setdefault(one, ())
+                for affected in {named, cluster}:
+                    proofs = self._proofs.setdefault(affected, ())
                     if len(proofs) < 2 * MAX_PROOFS:  # the proofs are sent with every roster
-                        self._proofs[one] = (*proofs, known.envelope, entry.envelope)
+                        self._proofs[affected] = (*proofs, known.envelope, entry.envelope)
             raise
         self._cluster_named[signer] = cluster
         return added

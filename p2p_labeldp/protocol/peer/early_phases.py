@@ -142,9 +142,9 @@ class EarlyPhases:
         entry = peer.directory.mates.any_but(peer.keys.peer_id, peer.rng)
         if entry is not None:
             request = GetRoster(peer.opened.round_id, peer.cluster)
-            peer.send(address_of(entry), request, self._shown, now, now + patience)
+            peer.send(address_of(entry), request, self._on_member_reply, now, now + patience)
 
-    def _shown(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
+    def _on_member_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if isinstance(reply, RosterReply) and reply.timetable:
             self.take_timetable(reply.timetable, now)
 

@@ -147,7 +147,8 @@ class ExchangePhase:
                 peer.end(Outcome.UNREACHABLE, None, now)
             return
         peer.go("exchange deadline")
-        self._stop_asking()
+        for alarm in ("first ask", "ask", probes.ALARM):
+            peer.clear_alarm(alarm)
         exchange = peer.my.exchange
         exchange.deadline()
         # Spend the label even if no member requested it. Otherwise, joining the next round would reveal that.
@@ -164,10 +165,6 @@ class ExchangePhase:
         if self._peer.timetable:
             within = min(within, CLOSING_TIMES * (d.exchange - d.join))
         self._gossip.full_pace(now, within=within)
-
-    def _stop_asking(self) -> None:
-        for alarm in ("first ask", "ask", probes.ALARM):
-            self._peer.clear_alarm(alarm)
 
     def resume_closing(self, *, holding: bool, now: float) -> None:
         """Restores the closing phase after a restart, with the same ready record."""

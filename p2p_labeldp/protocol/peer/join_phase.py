@@ -158,9 +158,9 @@ class JoinPhase:
         except (PrivacyError, ConfigurationError) as exc:
             peer.refuse(Reason.POLICY, f"policy: {exc}", now)
         else:
-            self._hold_against_limits(pending, now)
+            self._check_limits(pending, now)
 
-    def _hold_against_limits(self, pending: OpenedRoster, now: float) -> None:
+    def _check_limits(self, pending: OpenedRoster, now: float) -> None:
         """Checks the roster against the peer's privacy limits and the earlier releases of its label."""
         peer, terms = self._peer, pending.roster
         label_id, place = peer.example.label_id, peer.place_of(pending)

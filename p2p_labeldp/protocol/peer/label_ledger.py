@@ -146,11 +146,11 @@ class Ledger:
         return True
 
     def _against_budget(self, label_id: str, epsilon: float, num_classes: int) -> str | None:
-        spent = [one.epsilon for one in self._sums(label_id)]
-        spent += [local_epsilon(one.flip_probability, num_classes) for one in self._of(label_id)[:1]]  # one flip ever
+        spent = [release.epsilon for release in self._sums(label_id)]
+        spent += [local_epsilon(flip.flip_probability, num_classes) for flip in self._of(label_id)[:1]]  # one flip ever
         if self._budget is None:
             return f"label spent: {label_id[:64]!r} was released in another round" if spent else None
-        total = sum(Decimal(str(one)) for one in (*spent, epsilon))  # as written, so that 0.1 + 0.2 fits into 0.3
+        total = sum(Decimal(str(part)) for part in (*spent, epsilon))  # in decimal, so that 0.1 + 0.2 fits into 0.3
         if total <= Decimal(str(self._budget)):
             return None
         return f"label budget: {label_id[:64]!r} would have epsilon {float(total):.6g} in all, above {self._budget:g}"
@@ -161,7 +161,7 @@ class Ledger:
         return f"label spent: {label_id[:64]!r} was released in another label space"
 
     def _of(self, label_id: str) -> list[Flipped]:
-        return [one for one in self._releases.get(label_id, []) if isinstance(one, Flipped)]
+        return [release for release in self._releases.get(label_id, []) if isinstance(release, Flipped)]
 
     def _sums(self, label_id: str) -> list[Summed]:
-        return [one for one in self._releases.get(label_id, []) if isinstance(one, Summed)]
+        return [release for release in self._releases.get(label_id, []) if isinstance(release, Summed)]

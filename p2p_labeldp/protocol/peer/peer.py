@@ -102,12 +102,12 @@ class Peer(Participant):
         enrolment: bytes = b"",
     ) -> None:
         pinned = (policy or Policy()).pinned(classes=label_space.classes, learner=learner.peer_id)
-        self._unwilling = disagreement(opened, policy=pinned, dimension=len(example.features), study=study)
-        if self._unwilling is None and not 0 <= example.label < len(label_space):
+        self._policy_conflict = disagreement(opened, policy=pinned, dimension=len(example.features), study=study)
+        if self._policy_conflict is None and not 0 <= example.label < len(label_space):
             raise ConfigurationError(f"not one of the {len(label_space)} classes of the label space", field="label")
         if past is not None and past.unfinished and past.joined.label_id != example.label_id:
             raise past.of_another_label(example.label_id)
-        enrolment_key = None if self._unwilling else opened.manifest.enrolment_key
+        enrolment_key = None if self._policy_conflict else opened.manifest.enrolment_key
         self._not_admitted = admission.why_not(enrolment, peer_id=keys.peer_id, enrolment_key=enrolment_key, keys=keys)
         super().__init__(
             opened=opened,
@@ -116,7 +116,7 @@ class Peer(Participant):
             randomness=randomness,
             learner=learner,
             name=ordinal if study else address.peer_id.hex(),
-            cluster=0 if self._unwilling else int(opened.clustering.assign(example.features)[0]),
+            cluster=0 if self._policy_conflict else int(opened.clustering.assign(example.features)[0]),
             study=study,
             policy=pinned,
             ledger=Ledger() if ledger is None else ledger,
@@ -161,7 +161,7 @@ class Peer(Participant):
         )
         self._started = self._silent = False
         self._moved = False  # whether it restarted in this round with another address
-        self._told = {keys.peer_id}  # peers that know the new address
+        self._announced_to = {keys.peer_id}  # peers that know the new address
         self._joining = self.JOINING(peer=self, gossip=self._gossip, accepted=self._commit)
         self._exchanging = ExchangePhase(peer=self, gossip=self._gossip, joining=self._joining)
         self._reporting = reporting = ReportPhase(self)
@@ -216,8 +216,8 @@ class Peer(Participant):
             return
         if past is not None and past.unfinished:
             self._abandon(past)
-        if self._unwilling is not None:
-            self.refuse(Reason.POLICY, self._unwilling, now)
+        if self._policy_conflict is not None:
+            self.refuse(Reason.POLICY, self._policy_conflict, now)
         elif self._not_admitted is not None:
             self.refuse(Reason.NOT_ADMITTED, self._not_admitted, now)
         elif (spent := self.spent_elsewhere()) is not None:
@@ -230,7 +230,7 @@ class Peer(Participant):
         self._enter(now)
         if self.opened.manifest.quorum:
             self._early.send_record(now)
-        self._set_off(now)
+        self._start_timers(now)
         self.set_alarm("snapshot", d.join - self.period / 2)
         self.set_alarm("join", d.join)
 
@@ -254,7 +254,7 @@ class Peer(Participant):
             )
         )
 
-    def _set_off(self, now: float) -> None:
+    def _start_timers(self, now: float) -> None:
         d = self.deadlines
         self.set_alarm(dissemination.ALARM, now + self.rng.random() * self.period)
         self.set_alarm("exchange", d.exchange)
@@ -385,7 +385,7 @@ class Peer(Participant):
     # -- after a restart -------------------------------------------------------------------------------------------
 
     def _abandon(self, past: Past) -> None:
-        left = restart.end(
+        events = restart.end(
             past,
             Abandoned(peer=self.name, round_id=past.joined.round_id),
             example=self.example,
@@ -394,7 +394,7 @@ class Peer(Participant):
             randomness=self.randomness,
             ledger=self.ledger,
         )
-        for event in left:
+        for event in events:
             self.persist(event)
 
     def _resume(self, past: Past, now: float) -> None:
@@ -406,7 +406,7 @@ class Peer(Participant):
             self.outcome = past.outcome
             self.observe(past.outcome)  # published again for the program that started the peer
             return
-        self._set_off(now)
+        self._start_timers(now)
         self._moved = self._sequence != past.joined.sequence
         if self._moved:
             self._enter(now)
@@ -426,8 +426,8 @@ class Peer(Participant):
     def _announce(self, others: Iterable[Address], now: float) -> None:
         """Sends the peer's new address once to each of ``others``, which may know an old address and not ask again."""
         for address in others:
-            if address.peer_id not in self._told:
-                self._told.add(address.peer_id)
+            if address.peer_id not in self._announced_to:
+                self._announced_to.add(address.peer_id)
                 push = Push(self.opened.round_id, Topic.DIRECTORY, (self._own,))
                 self.send(address, push, lambda *_: None, now, self.deadlines.report)
 

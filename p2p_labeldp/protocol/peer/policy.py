@@ -146,10 +146,8 @@ def _admits(enrolment_key: bytes | None) -> str:
 def _difference(theirs: tuple[str, ...], ours: tuple[str, ...]) -> str:
     if len(theirs) != len(ours):
         return f"policy: a label space of {len(theirs)} classes instead of {len(ours)}"
-    place, (there, here) = next(
-        (i, pair) for i, pair in enumerate(zip(theirs, ours, strict=True)) if len(set(pair)) > 1
-    )
-    return f"policy: class {place} is {there[:MAX_NAME]!r} instead of {here[:MAX_NAME]!r}"
+    index = next(i for i in range(len(ours)) if theirs[i] != ours[i])
+    return f"policy: class {index} is {theirs[index][:MAX_NAME]!r} instead of {ours[index][:MAX_NAME]!r}"
 
 
 @lru_cache(maxsize=4096)

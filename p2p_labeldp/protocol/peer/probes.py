@@ -58,7 +58,8 @@ class Probing:
             if entry is not None:  # otherwise it was excluded since, and stays silent
                 probe = Probe(roster.roster.round_id, roster.digest)
                 peer.send(address_of(entry), probe, self._reply_of(member), now, peer.answer_by(now))
-        self._wait()
+        if self._due:
+            peer.set_alarm(ALARM, min(self._due.values()))
 
     def _reply_of(self, member: bytes) -> Continuation:
         def take(reply: AnyMessage | None, _reason: str, _now: float) -> None:
@@ -71,10 +72,6 @@ class Probing:
                 self._due.pop(member, None)
 
         return take
-
-    def _wait(self) -> None:
-        if self._due:
-            self._peer.set_alarm(ALARM, min(self._due.values()))
 
     @property
     def passed(self) -> bool:

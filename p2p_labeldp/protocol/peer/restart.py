@@ -142,8 +142,6 @@ def _add(past: Past, event: Event) -> None:
             past.reported = event
         case EndedIn() | Abandoned() if event.round_id == past.joined.round_id:
             past.ended = event
-        case _:
-            pass
 
 
 def end(

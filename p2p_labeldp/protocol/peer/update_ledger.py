@@ -38,9 +38,7 @@ class UpdateLedger:
     def __init__(self, entries: Iterable[ContributedAs] = (), *, budget: float | None = None) -> None:
         check_limit(budget, "budget")
         self.budget = budget
-        self._entries: dict[tuple[bytes, int], ContributedAs] = {}
-        for entry in entries:
-            self._entries[entry.run_id, entry.round] = entry
+        self._entries = {(entry.run_id, entry.round): entry for entry in entries}
 
     def find(self, run_id: bytes, number: int) -> ContributedAs | None:
         """Returns the contribution to a round, or None."""

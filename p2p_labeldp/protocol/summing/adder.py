@@ -80,8 +80,8 @@ class Adder:
             case Step.CONFIRMING:
                 return Summands(self._summed)
             case _:
-                index, none = list(self.reports).index(place), bytes(TAG_BYTES)
-                tags = (piece(self._tags.get(one, b""), index, TAG_BYTES) or none for one in self.reports)
+                index, no_tag = list(self.reports).index(place), bytes(TAG_BYTES)
+                tags = (piece(self._tags.get(member, b""), index, TAG_BYTES) or no_tag for member in self.reports)
                 return Confirmations(b"".join(tags))
 
     def take(self, place: int, reply: Message) -> None:

@@ -55,7 +55,7 @@ class SumCollector(Collector):
         self.ended: dict[int, SumEnded] = {}  # by group
         self._sums: dict[int, GroupSum] = {}  # in progress
         self._addresses: dict[bytes, Address] = {}
-        self._untold: list[bytes] = []  # members that do not know yet how their sum ended
+        self._to_notify: list[bytes] = []  # members that do not know yet how their sum ended
         self._handlers |= {ALARM: self._on_tick, early_endings.TIMETABLE_ALARM: self._on_rosters_delivered}
 
     @property
@@ -95,9 +95,9 @@ class SumCollector(Collector):
             case SumEnded():
                 self.ended[event.group] = event
                 self._sums.pop(event.group, None)
-                self._untold += self.rosters[event.group].members
+                self._to_notify += self.rosters[event.group].members
 
-    def _keep(self, event: Event) -> None:
+    def _persist_and_apply(self, event: Event) -> None:
         self.persist(event)
         self._recall(event)
 
@@ -106,8 +106,9 @@ class SumCollector(Collector):
         self._sums.clear()  # they have the round's key
 
     def _on_join_deadline(self, now: float) -> None:
-        members = [address_of(entry) for group in self._census for entry in self._census.members(group)]
-        self._keep(Heard(peer=self.name, at=now, addresses=tuple((one.peer_id, one.host, one.port) for one in members)))
+        members = [address_of(entry) for group in self._records for entry in self._records.members(group)]
+        addresses = tuple((member.peer_id, member.host, member.port) for member in members)
+        self._persist_and_apply(Heard(peer=self.name, at=now, addresses=addresses))
         super()._on_join_deadline(now)
         self.set_alarm(ALARM, max(now, self._deadlines.join))
 
@@ -140,16 +141,16 @@ class SumCollector(Collector):
             elif group not in self.ended:
                 small = len(self.rosters[group].members) < self.opened.manifest.minimum_size
                 failure = Reason.CLUSTER_TOO_SMALL if small else Reason.POLICY
-                self._keep(SumEnded(peer=self.name, at=now, group=group, failure=failure))
-        untold, self._untold = self._untold, []
-        for member in untold:
+                self._persist_and_apply(SumEnded(peer=self.name, at=now, group=group, failure=failure))
+        to_notify, self._to_notify = self._to_notify, []
+        for member in to_notify:
             self._notify(member, now)
         self.set_alarm(ALARM, now + TICK_PERIODS * self._period)
 
     def _on_sum(self, group: int, now: float) -> None:
         adder = self._sums[group].adder
         failure = adder.failure or self._count(group, adder, now)
-        self._keep(SumEnded(peer=self.name, at=now, group=group, failure=failure))
+        self._persist_and_apply(SumEnded(peer=self.name, at=now, group=group, failure=failure))
         self.hasten_alarm(ALARM, now)
 
     def _count(self, group: int, adder: Adder, now: float) -> Reason | None:
@@ -169,7 +170,9 @@ class SumCollector(Collector):
             return Reason.BAD_SUM
         for cluster, members, row in zip(clusters, places, noisy.tolist(), strict=True):
             if members and cluster not in self.counted:
-                self._keep(Counted(peer=self.name, at=now, cluster=cluster, members=len(members), counts=tuple(row)))
+                self._persist_and_apply(
+                    Counted(peer=self.name, at=now, cluster=cluster, members=len(members), counts=tuple(row))
+                )
             for place, label in zip(members, drawn_labels(row, size=len(members), cluster=cluster), strict=True):
                 if (member := adder.terms.members[place]) not in self.reports:
                     content = AcceptedReport(features=adder.features[place], label=label)
@@ -181,8 +184,8 @@ class SumCollector(Collector):
         failure = self.ended[self._cluster_of[member]].failure or Reason.NOT_SUMMED
         notice = Receipt(self.receipt_of(member)) if member in self.reports else NoSum(failure)
 
-        def heard(reply: AnyMessage | None, _reason: str, _now: float) -> None:
+        def on_reply(reply: AnyMessage | None, _reason: str, _now: float) -> None:
             if reply is None or (isinstance(reply, Refusal) and reply.retry):
-                self._untold.append(member)
+                self._to_notify.append(member)
 
-        self.send(self._addresses[member], notice, heard, now, now + max(1.0, NOTICE_PERIODS * self._period))
+        self.send(self._addresses[member], notice, on_reply, now, now + max(1.0, NOTICE_PERIODS * self._period))

@@ -83,7 +83,7 @@ class GroupSum:
     def _ask(self, place: int, now: float) -> None:
         adder, step = self.adder, self.adder.step
 
-        def heard(reply: AnyMessage | None, _reason: str, now: float) -> None:
+        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             if adder.step is not step or self._machine.over:
                 return
             self._asked.remove(place)
@@ -96,7 +96,7 @@ class GroupSum:
 
         self._asked.add(place)
         to = self._addresses[adder.terms.members[place]]
-        self._machine.send(to, adder.request(place), heard, now, now + self._patience)
+        self._machine.send(to, adder.request(place), on_reply, now, now + self._patience)
 
     def _take(self, place: int, reply: AnyMessage, now: float) -> None:
         machine = self._machine

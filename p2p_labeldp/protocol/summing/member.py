@@ -94,7 +94,8 @@ class Member:
             return False
         listed = self._open(lists.DEALERS, message.listed, part_of=terms.roster, among=self._channels)
         lists.check_length(message.boxes, size=BOX_BYTES, count=len(listed.places))
-        mask_keys, held, info = dict(zip(listed.places, listed.mask_keys, strict=True)), {}, terms.info("shares")
+        mask_keys = dict(zip(listed.places, listed.mask_keys, strict=True))
+        held, info = {}, terms.info("shares")
         for index, (dealer, public) in enumerate(mask_keys.items()):
             box = piece(message.boxes, index, BOX_BYTES)
             bound = box_binding(info, terms.members[dealer], self._keys.peer_id, public)
@@ -173,8 +174,8 @@ class Member:
         me, members = self._keys.peer_id, self.terms.members
         info = self.terms.info("confirmation", self._accepted.get(lists.SUMMED, b""))
         return [
-            pair_masks.tag(self._channels[one], info=info + (me + members[one] if outgoing else members[one] + me))
-            for one in self._summed
+            pair_masks.tag(self._channels[peer], info=info + (me + members[peer] if outgoing else members[peer] + me))
+            for peer in self._summed
         ]
 
     def _seal(self, purpose: str, content: bytes) -> bytes:

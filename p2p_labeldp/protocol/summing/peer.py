@@ -171,8 +171,8 @@ class SummingPeer(Peer):
     def _record_key(self) -> bytes:
         return channel_key(self.randomness.identity(), self.opened.round_id).public
 
-    def _set_off(self, now: float) -> None:
-        super()._set_off(now)
+    def _start_timers(self, now: float) -> None:
+        super()._start_timers(now)
         self.clear_alarm("closing")
         self._handlers["end"] = self.close
 
