@@ -1,4 +1,4 @@
-"""All exceptions that the package raises, and the range checks of parameters.
+"""The package's hierarchy of exceptions, and the range checks of parameters.
 
 LabelDPError
   ConfigurationError         impossible parameters; raised before anything runs
@@ -46,8 +46,7 @@ class ConfigurationError(LabelDPError):
 
 @contextmanager
 def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
-    """Renames the field in configuration errors raised inside the block, for example from a key to a command-line
-    option.
+    """Renames the field in configuration errors raised inside the block, such as a key to a command-line option.
 
     Args:
         words: New name of each field. Errors about other fields stay unchanged.
@@ -65,7 +64,7 @@ def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
 
 
 class PrivacyError(LabelDPError):
-    """Going on would void the guarantee."""
+    """The operation was refused because it would break the privacy guarantee."""
 
 
 class BudgetExhausted(PrivacyError):
@@ -89,11 +88,11 @@ class ProtocolError(LabelDPError):
 
 
 class LocalProtocolError(ProtocolError):
-    """Our own caller asked a state machine for an illegal transition. The state is unchanged."""
+    """Local code asked a state machine for an illegal transition. The state is unchanged."""
 
 
 class RemoteProtocolError(ProtocolError):
-    """The other side broke a rule."""
+    """Another party broke a rule of the protocol."""
 
 
 class MalformedMessage(RemoteProtocolError):

@@ -3,9 +3,9 @@
 All engines record these events and no others. ``facts.jsonl`` in a run's directory has one event per line. Audits,
 adversary views, reports and the dashboard are computed from them.
 
-In a seeded run, ``peer`` is the peer's number, starting from 0. In a deployment it is the peer's id (hex), and numbers
-are 0. Only two events contain a flipped label: ``Flipped``, which the peer saves and never exports, and the learner's
-``Accepted``. No event contains a true label. ``at`` is in seconds since the round opened.
+In a local run, ``peer`` is the peer's number, starting from 0. In a deployment, where peers are not numbered, it is the
+peer's id (hex). Only two events contain a flipped label: ``Flipped``, which the peer saves and never exports, and the
+learner's ``Accepted``. No event contains a true label. ``at`` is in seconds since the round opened.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class Outcome(StrEnum):
 
 
 class Reason(StrEnum):
-    """Reason of an outcome. No reason depends on the label."""
+    """Why a round ended as it did for a peer, for example why it did not report. No reason depends on the label."""
 
     MATE_TIMEOUT = "mate_timeout"
     MATE_UNREACHABLE = "mate_unreachable"
@@ -90,8 +90,10 @@ class Joined(Event, frozen=True, tag=True):
 
 
 class Met(Event, frozen=True, tag=True):
-    """Number of valid records of its cluster that the peer has, its own included. Recorded at each gossip exchange
-    while peers join."""
+    """The peer knows ``records`` members of its cluster from their valid peer records, itself included.
+
+    The event is recorded at each gossip exchange while peers join.
+    """
 
     cluster: int
     records: int
@@ -150,8 +152,7 @@ class Asked(Event, frozen=True, tag=True):
 
 
 class Answered(Event, frozen=True, tag=True):
-    """The peer answered the request of ``asker`` for the first time. Repeated requests get the same bytes and no
-    event."""
+    """The peer first answered the label request of ``asker``. Repeated requests get the same bytes and no event."""
 
     asker: Name
 
@@ -161,16 +162,18 @@ class Held(Event, frozen=True, tag=True):
 
 
 class Ready(Event, frozen=True, tag=True):
-    """The peer declared, at the exchange deadline, that it could answer all requests, and whether it holds an
-    answer."""
+    """The peer declared at the exchange deadline that it had been able to answer all label requests.
+
+    ``holding`` says whether its own request was answered.
+    """
 
     holding: bool
 
 
 class Tallied(Event, frozen=True, tag=True):
-    """Ready records that the peer had received by the closing deadline.
+    """The peer counted the members that had declared themselves ready (see ``Ready``) by the closing deadline.
 
-    ``ready`` marks the members whose record arrived, and ``holding`` those whose record says that they hold an answer.
+    ``ready`` marks the members whose declaration arrived, and ``holding`` those whose label request was answered.
     Both fields have one bit per member, in roster order, starting with the lowest bit of the first byte.
     """
 
@@ -234,8 +237,7 @@ class Ended(Event, frozen=True, tag=True):
 
 
 class Contributed(Event, frozen=True, tag=True):
-    """The peer sent its contribution to a round of updates. The event does not tell whether it contains an update or
-    zeros."""
+    """The peer sent its message in a round of updates. The event does not reveal if it held an update or zeros."""
 
     round: int
 

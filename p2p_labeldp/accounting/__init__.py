@@ -1,5 +1,9 @@
 """Upper bounds on what others can learn about one label. Nothing here samples, and nothing is re-exported.
 
+The *victim* is the member whose label differs between two neighbouring data sets. A *label count* is the number of
+other members with true label 1. The *pool* consists of the members that answer label requests. Direction ``add`` is the
+divergence of the reports given the victim's label 0 from those given label 1, and ``remove`` is the reverse.
+
 Entry points:
 
 - ``guarantee``: one (epsilon, delta) and the adversary it holds against

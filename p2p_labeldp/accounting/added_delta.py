@@ -1,4 +1,4 @@
-"""Terms that are added to a roster's delta because its main formula omits them."""
+"""Two small terms of a roster's delta: for the bias of 64-bit random numbers, and for peers that are cut off."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ def added_delta(
     *,
     draws: int | None = None,
 ) -> float:
-    """Returns the delta for the bias of 64-bit random numbers, plus the delta for a learner that cuts peers off (see
-    ``probes``).
+    """Returns the extra delta for biased random numbers, and for a learner that cuts peers off (see ``probes``).
 
-    s draws of a member are each within s/2^64 of uniform in total variation, and s flips within (K-1)/2^64 of their
-    probability. A total variation of x costs at most (1 + e^eps) x.
+    Random choices are made from 64-bit integers. In total variation, each of the s selections of a member is within
+    s/2^64 of uniform, and each of the s flips is within (K-1)/2^64 of its exact distribution. A total variation of x
+    adds at most (1 + e^eps) x to delta.
 
     Args:
-        size: s, members of the roster.
-        holding_minimum: h. Peers report only if at least this many hold an answer.
+        size: Number of members in the roster, s.
+        holding_minimum: Peers report only if at least this many members got an answer to their label request.
         flip_probability: Probability f that a label is flipped.
-        epsilon: At least 0.
+        epsilon: Epsilon at which delta is evaluated, at least 0.
         num_classes: Number of classes, K.
         draws: Number of member selections whose bias is counted; s if None.
     """

@@ -1,13 +1,15 @@
 """The exact guarantee of resampling against the learner: Algorithm 2 of arXiv 2110.02159v1, binary labels.
 
-p members flip their label with probability f; each of r reports contains the flipped label of a member drawn uniformly.
-Given the flipped labels, m of them ones, the reports are independent Bernoulli(m/p), whichever member sent them, so the
-number T of ones is sufficient: T | m ~ Bin(r, m/p), m = M + (the victim's flipped label), M ~ Bin(k,
-1 - f) + Bin(p - 1 - k, f) for k ones among the others' true labels. R rounds that reuse the flips have r = R p; lost
-reports give r < p.
+Each of p members flips its label with probability f. Each of r reports contains the flipped label of a uniformly drawn
+member. One member, the victim, has different labels in the two neighbouring data sets. The *label count* k is the
+number of other members with true label 1, so M ~ Bin(k, 1 - f) + Bin(p - 1 - k, f) of them have flipped label 1. Let m
+be M plus the victim's flipped label. Given m, the reports are independent Bernoulli(m/p), whichever member sent them.
+So the number of reported ones, T ~ Bin(r, m/p), is a sufficient statistic. R rounds that reuse the flips have r = R p;
+lost reports give r < p.
 
-With A, B the distributions of T given that the victim's *flipped* label is 0, 1, the distributions given its *true*
-label are (1-f) A + f B and f A + (1-f) B, and direction ``add`` is
+Let A and B be the distributions of T if the victim's *flipped* label is 0 and 1. If its *true* label is 0 and 1, they
+are P0 = (1-f) A + f B and P1 = f A + (1-f) B. Direction ``add`` is the divergence of P0 from P1, and ``remove`` is the
+reverse. For ``add``,
 
     delta(eps) = sum_t [ (1 - f - e^eps f) A(t) - (e^eps (1-f) - f) B(t) ]_+ .
 
@@ -15,9 +17,10 @@ label are (1-f) A + f B and f A + (1-f) B, and direction ``add`` is
 - B/A increases in t (M has a log-concave distribution and Bin(r, m/p) increases in m in the likelihood ratio order), so
   the best events are T <= c and the outcomes are already sorted by their ratio: eps(delta) = max_c
   ln((P0(T <= c) - delta)/P1(T <= c)), the exact inverse of the piecewise linear delta.
-- delta = 0: the largest log ratio, at T = 0. For T = 0 it is largest at k = p - 1: with h(M) = (1 - M/p)^r, P(T=0 |
-  B)/P(T=0 | A) is the mean of h(M+1)/h(M), which falls in M, under the distribution of M tilted by h, which rises in k.
-- Never worse than the local guarantee: reports are a function of the flipped labels.
+- At delta = 0, epsilon is the largest log ratio, which occurs at T = 0 and k = p - 1. To see this, let
+  h(M) = (1 - M/p)^r. Then B(0)/A(0) is the mean of h(M+1)/h(M) under the distribution of M tilted by h. This quotient
+  falls as M grows, and the tilted distribution moves up as k grows.
+- The result is never worse than the local guarantee, because reports are a function of the flipped labels.
 
 Up to about 670 members, ``reported_ones`` evaluates all label counts. For larger clusters, ``branch_and_bound``
 evaluates some and proves a bound for the others. Epsilon is rounded up by at most 1e-9. If f is above 0.4, thousands of
@@ -37,13 +40,13 @@ from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilo
 def profile(
     *, cluster_size: int, flip_probability: float, epsilons: Sequence[float], reports: int | None = None
 ) -> list[Loss]:
-    """Returns delta(eps) against the learner, maximised over all label counts and both directions.
+    """Returns delta against the learner at each of ``epsilons``, for the worst pair of neighbouring data sets.
 
     Args:
-        cluster_size: p, the members able to answer.
-        flip_probability: f, 0 to 1/2.
+        cluster_size: Number p of members that answer label requests.
+        flip_probability: Probability that a label is flipped, 0 to 1/2.
         epsilons: Values of eps at which delta is evaluated.
-        reports: r; the cluster size if not given.
+        reports: Number of reports, r. Default: the cluster size.
 
     Returns:
         One ``Loss`` per epsilon, in their order.
@@ -56,10 +59,10 @@ def profile(
 
 
 def loss(*, cluster_size: int, flip_probability: float, delta: float, reports: int | None = None) -> Loss:
-    """Returns the smallest eps with delta(eps) <= ``delta`` against the learner, and the label count that attains it.
+    """Returns the smallest epsilon against the learner at ``delta``, and the worst-case labels that attain it.
 
-    The arguments are as in ``profile``. The result is infinite if no eps is large enough, which needs f = 0. Any f
-    below 1e-300 counts as 0.
+    The arguments are as in ``profile``. Epsilon can be infinite only at flip probability 0. A flip probability below
+    1e-300 counts as 0.
     """
     return loss_at_delta(_cluster(cluster_size, flip_probability, reports), check_delta(delta))
 

@@ -1,4 +1,4 @@
-"""Guarantee against the learner and t colluding members that follow the protocol.
+"""Guarantee of a cluster of s members against the learner and t colluding members that follow the protocol.
 
 If a colluder selects ("hits") the victim, the learner can open the victim's sealed label. Colluders also know which
 members asked them. In R rounds that reuse the flips, each colluder draws R times. The victim is hit with probability
@@ -11,7 +11,8 @@ have true label one, and a have flipped label one. The learner also sees the rep
 - without logs all n = R(s-t) are draws from all s, of whom the coalition's c flipped ones are known too:
   T ~ Bin(n, (a + c + M)/s).
 
-M counts the ones among the s-t-u members still unknown, the victim included. So
+T counts the ones in these n reports. M counts the flipped ones among the s-t-u members still unknown, the victim
+included. With flip probability f, and HS for the hockey-stick divergence,
 
     delta(eps) = p [1-f-e^eps f]_+ + (1-p) sum_u P(u) sum_j P(j) sum_{a,c} P(a) P(c) sum_n P(n) HS_eps(T),
 
@@ -19,9 +20,10 @@ maximised over the true labels of the other honest members and of the colluders,
 all labels are zero can give a result that is 2.7% too low. Full enumeration confirms the formula for s = 4, 5. A
 malicious member can ask every member, so only the local guarantee holds against it.
 
-If the sum exceeds ``EXACT_WORK``, an upper bound replaces it. Let the learner also see which reports come from the u
-members that were hit. The rest is resampling from s-t-u members by N ~ Bin(n, (s-t-u)/(s-t)) reports, and delta grows
-with u and N. The bound takes both at an upper quantile and adds the probability of exceeding it to delta.
+If the sum needs more than ``EXACT_WORK`` multiplications, an upper bound replaces it. Let the learner also see which
+reports come from the u members that were hit. The rest is resampling from s-t-u members by N ~ Bin(n, (s-t-u)/(s-t))
+reports, and delta grows with u and N. The bound takes both at an upper quantile and adds the probability of exceeding
+it to delta.
 """
 
 from __future__ import annotations
@@ -56,11 +58,12 @@ class Coalition:
 
     Args:
         cluster_size: Number of members, s.
-        colluders: t, 0 to s - 1.
+        colluders: Number t of members that pass what they see to the learner, 0 to s - 1.
         flip_probability: Probability f that a label is flipped.
         query_logs: Whether colluders reveal to the learner which members asked them.
         rounds: R, the number of rounds that reuse the same flipped labels.
-        num_classes: K. For K > 2 the upper bound is used, with the first term [1-f-e^eps f/(K-1)]_+.
+        num_classes: Number of classes, K. For K > 2, delta is an upper bound, in which a victim that a colluder
+            selected contributes [1-f-e^eps f/(K-1)]_+.
     """
 
     cluster_size: int
@@ -78,7 +81,7 @@ class Coalition:
 
     @property
     def draws(self) -> int:
-        """Number of members that the colluders draw over all rounds, D = tR."""
+        """Number of label requests that the colluders send over all rounds."""
         return self.colluders * self.rounds
 
     @property
@@ -88,12 +91,12 @@ class Coalition:
 
     @property
     def honest(self) -> int:
-        """Number of honest members, s - t, including the victim."""
+        """Number of members that do not collude, including the victim."""
         return self.cluster_size - self.colluders
 
     @property
     def reports(self) -> int:
-        """Number of reports of honest members, R (s - t)."""
+        """Number of reports that the honest members send over all rounds."""
         return self.rounds * self.honest
 
     def members(self, pool: int, reports: int) -> Classes:
@@ -107,7 +110,7 @@ class Coalition:
 
 
 def delta(coalition: Coalition, epsilon: float) -> float:
-    """Returns delta(eps), rounded up: the exact sum if ``is_exact``, otherwise the upper bound."""
+    """Returns delta at ``epsilon`` against the coalition, rounded up. It is a looser bound unless ``is_exact``."""
     point = check_epsilon(epsilon)
     local = coalition.members(1, 1).local_delta(point)
     if local == 0:
@@ -143,12 +146,14 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
 
 
 def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float:
-    """Returns the smallest eps of the upper bound, to a relative precision of 1e-6.
+    """Returns the smallest epsilon at which the upper bound on delta meets ``target``, to a relative 1e-6.
 
-    Let g(e) be the eps of the members not hit, at the delta that remains after the first term at e. Evaluating g takes
-    seconds in a large cluster. g decreases, and e meets the target if and only if g(e) <= e. So the result lies between
-    e and g(e), and each evaluation moves both ends of the search interval. The next e is a secant step towards
-    g(e) = e, or the midpoint if the interval shrinks slowly.
+    At a candidate epsilon e, part of ``target`` is spent on the case that a colluder selects the victim. Let g(e) be
+    the epsilon of the unselected members at the remaining delta. Then e meets the target if and only if g(e) <= e.
+
+    Evaluating g takes seconds in a large cluster. Since g decreases, the result lies between e and g(e), so each
+    evaluation moves both ends of the search interval. The next e is a secant step towards g(e) = e, or the midpoint if
+    the interval shrinks slowly.
     """
     pool, reports, charged = not_hit(coalition)
     inverse = _inverse(coalition, pool, reports)
@@ -172,14 +177,14 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
 
 
 def _without_flips(coalition: Coalition, target: float) -> float:
-    """Returns epsilon for f = 0, or infinity if no eps up to ``MAX_EXPONENT`` meets the target."""
+    """Returns epsilon if no label is flipped, or infinity if no eps up to ``MAX_EXPONENT`` meets the target delta."""
     if target == 0 or delta(coalition, reported_ones.MAX_EXPONENT) > target:
         return math.inf
     return smallest(lambda eps: delta(coalition, eps) <= target, 0.0, reported_ones.MAX_EXPONENT, precision=PRECISION)
 
 
 def is_exact(coalition: Coalition) -> bool:
-    """Returns whether ``delta`` computes the exact sum instead of the upper bound."""
+    """Returns whether delta can be computed exactly: there are two classes, and it takes about a second at most."""
     if coalition.num_classes > 2:
         return False
     u = min(coalition.draws, coalition.honest - 1)
@@ -250,10 +255,10 @@ def _report_counts(coalition: Coalition) -> list[tuple[int, float]]:
 
 
 def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: float) -> Floats:
-    """Returns the hockey-stick divergence of the number T of reports with label 1, in direction ``add``.
+    """Returns the hockey-stick divergence between the reports given the victim's true label 0 and given label 1.
 
-    T ~ Bin(reports, (known + m)/total), where m flipped labels of the pool are 1. The result has an entry for each
-    possible number of the pool's other members with true label 1.
+    The number of reported ones is Bin(reports, (known + m)/total), where m members of ``pool`` have flipped label 1.
+    Entry k of the result is for k other members of ``pool`` with true label 1.
     """
     by_share = pmf_by_share(reports, total, (known, known + pool.size), (0, reports), LOG_SCALE)
     rows = []

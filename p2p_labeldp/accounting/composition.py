@@ -1,10 +1,12 @@
 """Composition of several rounds with fresh flips of the same labels, using Google's dp-accounting.
 
-Fresh flips make the rounds independent given the labels, so their privacy losses add up. Reused flips do not: there
-T ~ Bin(R s, m/s), see the argument ``reports`` in ``cluster``. Labels are the same in every round, so
-``branch_and_bound`` searches for the worst label count of the composed loss. The pair of distributions that bounds a
-block of counts has the larger hockey-stick divergence at every eps, hence also after composition (Zhu, Dong, Wang 2022,
-theorem on dominating pairs). The probability of exceeding its quantiles is added to delta once per round.
+Fresh flips make the rounds independent given the labels, so their privacy losses add up. Rounds that reuse the flips
+are not independent: they count as one round with more reports (see ``reports`` in ``cluster``).
+
+True labels are the same in every round, so ``branch_and_bound`` searches for the number of ones among them that
+maximises the composed loss. It bounds a whole range of such numbers by one dominating pair of distributions, which
+still dominates after composition (Zhu, Dong, Wang 2022, theorem on dominating pairs). The small probability that this
+bound fails is added to delta once per round.
 
 dp-accounting rounds losses up to a grid. This module avoids two of its pitfalls:
 ``from_two_probability_mass_functions`` assumes a symmetric pair by default and then under-reports, and it accepts
@@ -38,7 +40,7 @@ if TYPE_CHECKING:
 
 INTERVAL = 1e-4  # step of the loss grid for eps of order 1; proportionally finer for smaller losses
 MAX_LOSS = 3000.0  # total over all rounds; the loss grid then takes a gigabyte
-MANY_ROUNDS = 200  # from here on, one distribution for all label counts is composed: faster, and about 1 % more
+MANY_ROUNDS = 200  # from here on, one bound for all true labels is composed: faster, but epsilon is about 1% larger
 
 
 def fresh_rounds_epsilon(
@@ -53,10 +55,10 @@ def fresh_rounds_epsilon(
 
     Args:
         cluster_size: Number of members, s.
-        flip_probability: f, in every round.
+        flip_probability: Probability that a label is flipped, the same in every round.
         rounds: Number of rounds, R.
         delta: Delta of all rounds together.
-        reports: r of each round; the cluster size if not given.
+        reports: Number of reports in each round. Default: the cluster size.
 
     Raises:
         ConfigurationError: An argument is out of range, or so many rounds that their losses would not fit in memory.
@@ -100,14 +102,14 @@ def fresh_rounds_epsilon(
 def loss_distribution(
     *, cluster_size: int, flip_probability: float, ones: int, reports: int | None = None, interval: float = INTERVAL
 ) -> PrivacyLossDistribution:
-    """Returns dp-accounting's privacy loss distribution for one label count, to compose with other mechanisms.
+    """Returns the privacy loss distribution of one round with given true labels, for composition in dp-accounting.
 
     Args:
         cluster_size: Number of members, s.
         flip_probability: Probability f that a label is flipped.
         ones: k, the number of ones among the labels of the s - 1 other members.
-        reports: r; the cluster size if not given.
-        interval: Step of the grid.
+        reports: Number of reports, r. Default: the cluster size.
+        interval: Spacing of the grid to which privacy losses are rounded up.
 
     Raises:
         UnsupportedComposition: ``ones`` is not between 0 and s - 1.

@@ -3,9 +3,10 @@
 The result is the smallest number of five significant digits that ``roster_blocks`` certifies. It depends neither on the
 other sizes nor on the first guesses: these only decide how long the search takes.
 
-The search keeps one pool for each size, the *hardest* found so far: the one with the largest delta. Secant steps on
-ln(delta/target) against ln(flip) find the smallest flip that holds for this pool. Then all pools and label counts are
-checked. If another pool fails, the search goes on with that one.
+Delta depends on the *pool*, the number of members that answer. For each roster, the search keeps the pool with the
+largest delta found so far. Secant steps on ln(delta/target) against ln(flip) find the smallest flip probability that is
+enough for this pool. Then all pools and true labels are checked. If another pool misses the target, the search
+continues with that pool.
 """
 
 from __future__ import annotations
@@ -20,14 +21,14 @@ from p2p_labeldp.accounting.five_digits import numbers, step_of, steps
 
 FAR = 9  # number of sizes that are solved from a rough guess; the others start from an interpolation
 WIDE = np.linspace(0.3, 1.0, 12)  # first pools tried for those sizes: 0 is the smallest pool, 1 is all members
-FIRST_SLOPE = -10.0  # of ln delta against ln flip
+FIRST_SLOPE = -10.0  # initial guess for the slope of ln delta against ln flip
 STEEPEST, FLATTEST = -60.0, -4.0  # plausible slopes
-LONGEST = 0.7  # step in ln flip
-BISECT = 12  # steps for one pool, after which intervals are halved
+LONGEST = 0.7  # largest secant step, in ln flip
+BISECT = 12  # secant steps for one pool, after which the search bisects
 
 
 def least_flips(size: Ints, holding: Ints, *, delta: Floats, epsilon: float, most: Floats) -> Floats:
-    """Returns the smallest flip probability of each roster.
+    """Returns, for each roster, the smallest flip probability that meets (``epsilon``, ``delta``).
 
     Args:
         size: Number of members of each roster, ascending.
@@ -70,7 +71,7 @@ class _Search:
         self._slope = np.interp(at, at[solved], self._slope[solved])
 
     def solve(self, chosen: Ints, *, wide: bool) -> None:
-        """Finds the flip probabilities of the ``chosen`` sizes."""
+        """Finds the smallest sufficient flip probability for each roster whose index is in ``chosen``."""
         reach = np.maximum(1, (self._size - self._lowest) // 14)
         while len(chosen):
             held = self.holds[chosen].copy()
@@ -95,9 +96,9 @@ class _Search:
         return np.array([added_delta(*roster, self._epsilon) for roster in rosters])
 
     def _solve_hardest(self, chosen: Ints, reach: Ints, *, wide: bool) -> None:
-        """Finds the smallest flip probability at which the worst known pool of each ``chosen`` roster meets delta.
+        """Finds the smallest flip probability at which each ``chosen`` roster meets delta in its worst known case.
 
-        Stores its grid index in ``holds``, and the index below it in ``fails``.
+        Stores the result's index on the ``five_digits`` grid in ``holds``, and the index below it in ``fails``.
         """
         chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
         last_log, last_gap = np.full((2, len(self._slope)), np.nan)
@@ -123,9 +124,10 @@ class _Search:
             chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
 
     def _gap(self, chosen: Ints, flip: Floats, reach: Ints, *, wide: bool) -> Floats:
-        """Tries a few pool sizes per roster, stores the size with the largest delta, and returns ln(delta/target).
+        """Returns ln(delta/target) of each roster, for the worst of a few numbers of answering members.
 
-        The sizes are within ``reach`` of the stored pool size, or spread widely if ``wide`` is set.
+        The worst number is stored for the next call. The candidates are within ``reach`` of the stored number, or
+        spread widely if ``wide`` is set.
         """
         lowest, size = self._lowest[chosen, None], self._size[chosen, None]
         if wide:

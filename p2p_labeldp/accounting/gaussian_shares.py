@@ -26,17 +26,20 @@ SLACK = 1e-16
 
 
 def deviation(*, honest: int, share_variance: int) -> float:
-    """Returns the standard deviation of the equivalent continuous Gaussian noise; 0 if the shares are too small."""
+    """Returns the standard deviation of continuous Gaussian noise that is as private as ``honest`` noise shares.
+
+    Returns 0 if ``share_variance`` is below 4, where the module's proof does not apply.
+    """
     return 0.0 if share_variance < ROUNDING_VARIANCE else math.sqrt(honest * share_variance - ROUNDING_VARIANCE)
 
 
 def variance_for(needed: float, *, honest: int) -> int:
-    """Returns the smallest variance of a share with which ``deviation`` is above ``needed``."""
+    """Returns the smallest variance per noise share at which ``deviation`` exceeds ``needed``."""
     return max(ROUNDING_VARIANCE, math.floor((needed**2 + ROUNDING_VARIANCE) / honest) + 1)
 
 
 def delta(at: float, *, squared_norm: int, honest: int, share_variance: int, numbers: int) -> float:
-    """Returns the upper bound on delta at the epsilon ``at``. ``squared_norm`` is D^2."""
+    """Bounds a noisy sum's delta at the epsilon ``at``. ``squared_norm`` is the sum's squared L2 sensitivity."""
     sigma, tau = deviation(honest=honest, share_variance=share_variance), numbers * SLACK
     if sigma == 0 or at < 2 * tau:
         return 1.0
@@ -44,7 +47,7 @@ def delta(at: float, *, squared_norm: int, honest: int, share_variance: int, num
 
 
 def epsilon(at: float, *, squared_norm: int, honest: int, share_variance: int, numbers: int) -> float:
-    """Returns the upper bound on epsilon at the delta ``at``."""
+    """Bounds a noisy sum's epsilon at the delta ``at``. ``squared_norm`` is the sum's squared L2 sensitivity."""
     sigma, tau = deviation(honest=honest, share_variance=share_variance), numbers * SLACK
     return gaussian.epsilon(math.sqrt(squared_norm) / sigma, at * math.exp(-tau)) + 2 * tau if sigma else math.inf
 

@@ -13,10 +13,11 @@ class Guarantee:
     """(epsilon, delta)-label differential privacy: neighbours differ in one label.
 
     Args:
-        view: The adversary: ``learner``, ``learner+t`` (with t colluding members), ``learner+all``, ``mates``.
+        view: The adversary: ``learner``, ``learner+t`` (with t colluding members), ``learner+all`` (with all other
+            members), or ``mates`` (members without the learner).
         epsilon: Upper bound, at least 0; infinite where there is no privacy.
-        delta: In [0, 1].
-        method: How the number was found, in words a reader can look up in the accounting package.
+        delta: Delta at which ``epsilon`` holds, 0 to 1.
+        method: Name of the accounting method that gave epsilon.
 
     Raises:
         ConfigurationError: A number is out of range.

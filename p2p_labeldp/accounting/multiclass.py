@@ -1,4 +1,4 @@
-"""K classes: a certified bound for K-ary randomized response followed by resampling.
+"""Proven upper bound on delta for K-ary randomized response, followed by r draws from the s flipped labels.
 
 Each member keeps its label with probability 1 - f and outputs each other class with probability q = f/(K-1). The
 victim's label is a or b.
@@ -41,7 +41,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, local_epsilon
 
 TAIL = 1e-20  # mass that is truncated from a window and added to delta
-MAX_OUTCOMES = 2e7  # of a permutation: eight arrays of them make a gigabyte
+MAX_OUTCOMES = 2e7  # most outcomes in the distribution of a shuffle: eight such arrays take a gigabyte
 MAX_TABLE = 5e7  # probabilities in the table of one cell: 400 MB
 CELL_WORK = 3e9  # multiplications of a whole evaluation, a second or two; beyond it cells widen
 
@@ -53,8 +53,8 @@ class Classes:
     Args:
         cluster_size: Number of members, s.
         num_classes: Number of classes, K.
-        flip_probability: f, 0 to (K-1)/K.
-        reports: r; the cluster size if not given.
+        flip_probability: Probability f that a label is flipped, 0 to (K-1)/K.
+        reports: Number of reports, r. Default: the cluster size.
     """
 
     cluster_size: int
@@ -76,7 +76,7 @@ class Classes:
 
     @property
     def pair_mass(self) -> float:
-        """Probability 1 - f + q that the victim outputs one of its two candidate labels a and b."""
+        """Probability that the victim outputs one of the two labels that it has in the neighbouring data sets."""
         return 1 - self.flip_probability + self.other
 
     @property
@@ -85,20 +85,20 @@ class Classes:
         return min(0.5, self.other / self.pair_mass)
 
     def local_delta(self, epsilon: float) -> float:
-        """Returns [1 - f - e^eps q]_+, the delta of the flip alone."""
+        """Returns [1 - f - e^eps f/(K-1)]_+, the delta of randomized response without resampling."""
         return max(0.0, 1 - self.flip_probability - math.exp(min(epsilon, MAX_EXPONENT)) * self.other)
 
 
 def delta(classes: Classes, epsilon: float) -> float:
-    """Returns delta at ``epsilon``: the minimum of the certified bound, the exact shuffle and the local guarantee."""
+    """Returns delta at ``epsilon``: the smallest of the bounds for resampling, for a shuffle and for a flip alone."""
     point = check_epsilon(epsilon)
     return min(shuffled(classes).delta(point), resampled_bound(classes).delta(point), classes.local_delta(point))
 
 
 def epsilon(classes: Classes, delta: float) -> float:
-    """Returns the smallest eps that the certified bound, the exact shuffle or the local guarantee gives at ``delta``.
+    """Returns epsilon at ``delta``: the smallest of the bounds for resampling, for a shuffle and for a flip alone.
 
-    The shuffle also bounds more reports than members, provided that all reports reuse the same flipped labels.
+    The bound for a shuffle holds for any number of reports, provided that they all reuse the same flipped labels.
     """
     target = check_delta(delta)
     return inverse(classes)(target)
@@ -119,10 +119,10 @@ def shuffled(classes: Classes) -> Pair:
 
 
 def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
-    """Returns the two distributions of (n, number of ones), multiplied by ``mass``.
+    """Returns the distributions of what a shuffle reveals if the victim's bit, 0 or 1, hides among random bits.
 
-    Here n ~ Bin(others, hiding) members output a fair bit. The victim outputs a bit that is wrong with probability
-    ``flip``.
+    n ~ Bin(others, hiding) members output a fair random bit. The victim's output is wrong with probability ``flip``. An
+    outcome consists of n and the total number of ones. All probabilities are multiplied by ``mass``.
 
     Raises:
         ConfigurationError: The distributions would take more than a gigabyte.
@@ -203,12 +203,11 @@ def three_categories(classes: Classes) -> Pair:
 
 
 def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
-    """Yields the distributions of T_a given the victim's bit 0 and 1, for each N in the ascending list ``reports``.
+    """Yields the distribution of the number of ones in N draws from ``n`` fair bits and the victim's bit.
 
-    T_a counts the ones in N draws from n fair bits and the victim's bit.
-
-    If a share x of the bits is 1, then P_{N+1}(t) = (1-x) P_N(t) + x P_N(t-1). This update is an order of magnitude
-    cheaper than recomputing.
+    For each N in the ascending list ``reports``, it yields a pair: for the victim's bit 0 and 1. If a share x of the
+    bits is 1, then P_{N+1}(t) = (1-x) P_N(t) + x P_N(t-1). This update is an order of magnitude cheaper than
+    recomputing.
     """
     first, last = window(n, n / 2, n / 2, n / 4, TAIL)
     bits = pmf(n, 0.5, first, last)

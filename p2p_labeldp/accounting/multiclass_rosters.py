@@ -1,20 +1,21 @@
-"""Guarantee of a roster with K classes, whichever members fail to answer: ``multiclass`` applied to every pool.
+"""Upper bound on the delta of a roster with K classes and flip probability f, whichever members fail to answer.
 
 A roster names s peers, and any p of them answer (``planning``). Then r ~ Bin(s, p/s) of the s requests get an answer.
-Peers report only if r is at least h, the roster's minimum number of answers. Given r, they are r draws from a pool of
-p, for which ``multiclass`` proves, with q = f/(K-1),
+Peers report only if r is at least h, the roster's minimum number of answers. The reports are then r draws from the
+*pool* of p answering members, for which ``multiclass`` proves, with q = f/(K-1),
 
     delta_{r,p}(eps) <= (1-f+q) E_n E_N [ D(n, N) ],   n ~ Bin(p-1, 2q),   N ~ Bin(r, (n+1)/p),
 
 D(n, N) being the divergence of T ~ Bin(N, M/(n+1)), M = Bin(n, 1/2) + the victim's bit, wrong with probability
-q/(1-f+q). The guarantee is the largest over p of sum_{r>=h} P(r) delta_{r,p}(eps). A maximum of certified bounds is
-certified. The three-category distribution of ``multiclass`` is not used: only enumeration for K = 3 shows that it is
-the worst case.
+q/(1-f+q). The guarantee is the largest over p of sum_{r>=h} P(r) delta_{r,p}(eps). Each term is a proven upper bound,
+so the maximum is one too. The three-category distribution of ``multiclass`` is not used: only enumeration for K = 3
+shows that it is the worst case.
 
 With t colluders, as in ``planning``: one of them asked the victim, which costs the local delta, or at most 2t members
 are known, and n ~ Bin(p-2t-1, 2q) of the others.
 
-D depends on s, f and K only through the wrong bit, so its distributions are cached. Four facts make it cheap:
+D depends on s, f and K only through the probability that the victim's bit is wrong, so the distributions given this bit
+are cached. Four facts make D cheap to bound:
 
 - D grows with N: leaving reports out is post-processing. It falls with n: revealing the reports of one of n + 1 others
   leaves at most N reports from n + 1 members. So n and N are grouped into cells, and D is evaluated at the smallest n
@@ -60,7 +61,7 @@ FINE = 48  # larger n and N are grouped into cells of relative width 1/48, which
 LARGEST_N = 1500  # larger n use the shuffle's divergence, which needs no distribution of T
 BAND = 1e-6  # T is tabulated only for N between these two tail quantiles of Poisson(n + 1)
 REPORT_CELLS = 16
-LARGEST_EXPONENT = 600.0  # e to this power is a double
+LARGEST_EXPONENT = 600.0  # keeps exp() within the range of a double
 
 
 @lru_cache(maxsize=1)
@@ -138,12 +139,12 @@ def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> F
 
 
 class ClassRoster:
-    """Computes a certified bound on the delta of one roster with K classes.
+    """Computes a proven upper bound on the delta of one roster with K classes.
 
     Args:
         size: Number of members, s.
-        holding: Minimum number h of members that hold an answer.
-        colluders: t, below s.
+        holding: Peers report only if at least this many members, h, got an answer to their label request.
+        colluders: Number of members that collude with the learner, below ``size``.
         num_classes: Number of classes, K.
     """
 
@@ -156,7 +157,7 @@ class ClassRoster:
         return self.failing_pool(flip_probability, epsilon, delta) is None
 
     def failing_pool(self, flip_probability: float, epsilon: float, delta: float) -> int | None:
-        """Returns the pool size with the largest bound on delta, or None if no bound exceeds ``delta``."""
+        """Returns the number of answering members with the largest bound on delta, or None if all meet ``delta``."""
         bounds = _pool_bounds(self, flip_probability, epsilon)
         if bounds.local <= delta:
             return None
@@ -165,7 +166,7 @@ class ClassRoster:
         return pool if bound > room else None
 
     def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float:
-        """Returns ln(bound / ``delta``) for one pool, or minus infinity if the flip alone meets ``delta``."""
+        """Returns ln(bound on delta / ``delta``) if ``pool`` members answer; -inf if flipping alone is enough."""
         bounds = _pool_bounds(self, flip_probability, epsilon)
         if bounds.local <= delta:
             return -math.inf
@@ -173,7 +174,7 @@ class ClassRoster:
         return math.log(total / delta) if delta > 0 else math.inf
 
     def delta(self, flip_probability: float, epsilon: float) -> float:
-        """Returns the certified bound on the roster's delta at ``epsilon``."""
+        """Returns an upper bound on the roster's delta at ``epsilon``, whichever members fail to answer."""
         bounds = _pool_bounds(self, flip_probability, epsilon)
         if bounds.local == 0:
             return 0.0
@@ -183,9 +184,9 @@ class ClassRoster:
         return self.hit * bounds.local + (1 - self.hit) * bound + bounds.added
 
     def _worst(self, bounds: _PoolBounds, enough: float) -> tuple[float, int]:
-        """Returns the largest bound on delta over all pool sizes, and the pool size that has it.
+        """Returns the largest bound on delta over all numbers of answering members, and the number that has it.
 
-        Stops early, with a looser bound, once it is certain that no pool size exceeds ``enough``.
+        Stops early, with a looser bound, once it is certain that no bound exceeds ``enough``.
         """
         blocks = [(-bounds.bound(1, self.size), 1, self.size)]
         while True:
@@ -203,7 +204,7 @@ def _pool_bounds(roster: ClassRoster, flip_probability: float, epsilon: float) -
 
 
 class _PoolBounds:
-    """Bounds on delta for the pools of one roster, at a fixed flip probability and epsilon."""
+    """Bounds on one roster's delta by the number of members that answer, at a fixed flip probability and epsilon."""
 
     def __init__(self, roster: ClassRoster, flip_probability: float, epsilon: float) -> None:
         self._roster = roster
@@ -217,10 +218,10 @@ class _PoolBounds:
         self._tables: dict[tuple[int, int], tuple[npt.NDArray[np.int64], Floats, Floats]] = {}
 
     def bound(self, first: int, last: int) -> float:
-        """Returns a bound on delta that holds for every pool size ``first`` .. ``last``.
+        """Returns a bound on delta that holds if between ``first`` and ``last`` members answer.
 
-        Outcomes in which too few members hold an answer cost nothing. So the bound is at most the local delta times the
-        probability that enough members hold an answer.
+        No peer reports if too few requests are answered. So the bound is at most the delta of the flip alone, times the
+        probability that enough requests are answered.
         """
         reports = list(self._reports(last))
         held = math.fsum(weight for _, weight in reports) + TAIL
@@ -253,8 +254,9 @@ class _PoolBounds:
     def _fair_bit_cells(self, least: int, most: int) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Floats]:
         """Groups the number of members that output a fair bit into intervals; returns starts, ends and probabilities.
 
-        A member outputs a fair bit with probability 2q. The probabilities are those of Bin(least, 2q), and the
-        intervals extend to the upper tail of Bin(most, 2q).
+        A fair bit is a uniform choice between the victim's two possible labels. A member outputs one with probability
+        2q, where q is the probability of flipping to a given class. The probabilities are those of Bin(least, 2q), and
+        the intervals extend to the upper tail of Bin(most, 2q).
         """
         spread = self._hiding * (1 - self._hiding)
         bottom = max(0, math.floor(least * self._hiding - half_width(least * spread, TAIL)))
@@ -269,7 +271,7 @@ class _PoolBounds:
         return starts, ends, np.add.reduceat(distribution, starts - starts[0])
 
     def _means(self, low: npt.NDArray[np.int64], shares: Floats, reports: list[tuple[int, float]]) -> Floats:
-        """Returns the expected hockey-stick divergence for each number of fair-bit members in ``low``.
+        """Returns the expected hockey-stick divergence if n members output a fair bit, for each n in ``low``.
 
         Of r reports, Bin(r, share) come from these members or the victim. The expectation over this number is summed
         over the (r, weight) pairs in ``reports``.
@@ -342,7 +344,7 @@ def _mixture(r: npt.NDArray[np.int64], weights: Floats, shares: Floats, counts: 
     else:
         distribution = log_pmf(most, shares[:, None], counts)
     fewer = (most - r)[:, None]
-    factors = np.maximum(1 - fewer / (most - counts[:-1]), 0.0)  # of C(r, N)/C(R, N), one for each member of N
+    factors = np.maximum(1 - fewer / (most - counts[:-1]), 0.0)  # the first N multiply to C(r, N)/C(R, N)
     ways = np.cumprod(np.concatenate((np.ones((r.size, 1)), factors), axis=1), axis=1)
     mixed: Floats = np.exp(distribution) * (
         np.exp(np.multiply.outer(np.log1p(-shares), r - most)) @ (weights[:, None] * ways)

@@ -48,10 +48,11 @@ class RosterPlan:
     """Privacy parameters that the learner signs for one cluster.
 
     Args:
-        size: s, members of the roster.
-        delta: 1/s^2.
-        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
-        flip_probability: The smallest that meets the target, rounded up to five significant digits.
+        size: Number of members in the roster, s.
+        delta: Delta of the guarantee, 1/s^2.
+        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
+        flip_probability: Smallest flip probability that meets the target epsilon, rounded up to five significant
+            digits.
         num_classes: Number of classes, K.
     """
 
@@ -75,9 +76,10 @@ def roster_delta(size: int) -> float:
 
 @lru_cache(maxsize=4096, typed=True)  # every peer calls this; typed, so that False does not match a cached 0.0
 def holding_minimum(size: int, tolerated_loss: float) -> int:
-    """Returns how many members must hold an answer: ceil((1 - tolerated_loss) s), at least 1.
+    """Returns how many members must get an answer before any peer reports: ceil((1 - tolerated_loss) size).
 
-    The loss is read as the decimal number that it prints as, so binary rounding cannot change the result.
+    The result is at least 1. ``tolerated_loss`` is read as the decimal number that it prints as, so binary rounding
+    cannot change the result.
     """
     check_count(size, "cluster_size")
     check_number(tolerated_loss, "tolerated_loss", least=0, below=1)
@@ -105,16 +107,16 @@ def roster_profile(
 ) -> float:
     """Returns a roster's delta at ``epsilon`` against the learner and ``colluders`` members.
 
-    The result is too large by a relative 1e-9 at most up to 1000 members, and by 1% at most up to 20,000. Larger
-    rosters get a looser bound. It takes about 20 ms at s = 100 and 13 s at s = 1000; ``roster_fits`` is faster. For
-    more than two classes it is the certified bound.
+    The result exceeds the exact delta by at most a relative 1e-9 for up to 1000 members, and by at most 1% for up to
+    20,000. Larger rosters, and those with more than two classes, get a looser bound. A call takes about 20 ms for 100
+    members and 13 s for 1000; ``roster_fits`` is faster.
 
     Args:
-        size: s, members of the roster.
-        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
+        size: Number of members in the roster, s.
+        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
         flip_probability: Probability f that a label is flipped.
-        epsilon: At least 0.
-        colluders: t, members that work with the learner and follow the protocol.
+        epsilon: Epsilon at which delta is evaluated, at least 0.
+        colluders: Number of members that work with the learner and follow the protocol.
         num_classes: Number of classes, K.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
@@ -131,7 +133,7 @@ def roster_fits(
     *,
     num_classes: int = 2,
 ) -> bool:
-    """Returns whether ``roster_profile`` is at most ``delta``.
+    """Returns whether a roster meets (``epsilon``, ``delta``) against the learner and ``colluders`` members.
 
     Takes about 10 ms for two classes, and .1 s above 20,000 members; the arguments are those of ``roster_profile``.
     """
@@ -140,13 +142,13 @@ def roster_fits(
 
 
 def rosters_fit(plans: Sequence[RosterPlan], epsilon: float, deltas: Sequence[float], colluders: int = 0) -> list[bool]:
-    """Returns ``roster_fits`` for each of ``plans``, at one epsilon. Two classes are decided together, which is faster.
+    """Returns whether each roster meets ``epsilon`` at its delta. Two-class rosters are checked in one fast batch.
 
     Args:
         plans: The rosters, all with the same number of classes.
-        epsilon: At least 0.
-        deltas: One for each roster.
-        colluders: t, below the size of each roster.
+        epsilon: Epsilon at which delta is evaluated, at least 0.
+        deltas: Largest allowed delta of each roster.
+        colluders: Number of members that collude with the learner, below the size of each roster.
     """
     if plans and plans[0].num_classes == 2:
         rosters = [TwoClassRoster(plan.size, plan.holding_minimum, colluders) for plan in plans]
@@ -179,12 +181,12 @@ def roster_epsilon(
     Never above the local epsilon, which holds at every delta.
 
     Args:
-        size: s, members of the roster.
-        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
+        size: Number of members in the roster, s.
+        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
         flip_probability: Probability f that a label is flipped.
-        delta: At least 0 and below 1.
-        colluders: t, members that work with the learner and follow the protocol.
-        num_classes: K. For K > 2 the certified bound is used.
+        delta: Delta of the guarantee, at least 0 and below 1.
+        colluders: Number of members that work with the learner and follow the protocol.
+        num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
 
     Raises:
         ConfigurationError: An argument is out of range.
@@ -210,13 +212,13 @@ def plan_roster(size: int, target_epsilon: float, tolerated_loss: float, *, num_
 
     Args:
         size: s, number of members.
-        target_epsilon: Against the learner alone, above 0.
+        target_epsilon: Largest allowed epsilon against the learner alone, above 0.
         tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
-        num_classes: K. For K > 2 the certified bound is used.
+        num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
 
     Raises:
-        ConfigurationError: A target that is not positive and finite, or a loss outside [0, 1).
-        ClusterTooSmall: A cluster of one.
+        ConfigurationError: The target is not positive and finite, or ``tolerated_loss`` is outside [0, 1).
+        ClusterTooSmall: A cluster has only one member.
     """
     return plan_rosters([size], target_epsilon, tolerated_loss, num_classes=num_classes)[0]
 
@@ -226,18 +228,18 @@ def plan_rosters(
 ) -> list[RosterPlan]:
     """Returns a plan for each size: the smallest flip, to five significant digits, that meets (target_epsilon, 1/s^2).
 
-    The plan of a size does not depend on the others. Together they take much less time: 166 sizes of 21 to 711 members
-    about 1.5 seconds. Plans are kept for the next call.
+    Each plan is the same as from ``plan_roster``, but planning many sizes together is much faster: 166 sizes of 21 to
+    711 members take about 1.5 seconds. Plans are cached.
 
     Args:
-        sizes: s of each roster, in any order; sizes may repeat.
-        target_epsilon: Against the learner alone, above 0.
+        sizes: Number of members, s, of each roster, in any order; sizes may repeat.
+        target_epsilon: Largest allowed epsilon against the learner alone, above 0.
         tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
-        num_classes: K. For K > 2 the certified bound is used.
+        num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
 
     Raises:
-        ConfigurationError: A target that is not positive and finite, or a loss outside [0, 1).
-        ClusterTooSmall: A cluster of one.
+        ConfigurationError: The target is not positive and finite, or ``tolerated_loss`` is outside [0, 1).
+        ClusterTooSmall: A cluster has only one member.
     """
     target, classes = check_target(target_epsilon), check_classes(num_classes)
     keys = {size: (size, holding_minimum(size, tolerated_loss), target, classes) for size in sizes}
@@ -292,12 +294,12 @@ def least_roster_flip(
     """Returns the smallest flip probability, to five significant digits, at which a roster meets (epsilon, delta).
 
     Args:
-        size: s, members of the roster.
-        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
-        epsilon: Above 0.
-        delta: Above 0. A relative ``MARGIN`` of it stays free.
-        colluders: t, members that follow the protocol and pass what they see to the learner.
-        num_classes: K. For K > 2 the certified bound is used.
+        size: Number of members in the roster, s.
+        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
+        epsilon: Target epsilon, above 0.
+        delta: Target delta, above 0. The share ``MARGIN`` of it is left unused, to allow for rounding errors.
+        colluders: Number of members that follow the protocol and pass what they see to the learner.
+        num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
     """
     roster, room = _roster(size, holding_minimum, colluders, num_classes), delta * (1 - MARGIN)
     if isinstance(roster, ClassRoster):

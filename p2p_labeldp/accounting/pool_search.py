@@ -1,8 +1,9 @@
 """Finds the smallest flip probability, or the smallest epsilon, of a roster with more than two classes.
 
-It takes about twenty times as long to check all pools as to check one. So the search solves for one pool that is often
-the hardest, and then checks all pools. If one fails, the search goes on with the pool that has the largest delta. The
-result depends neither on the first guess nor on the first pool: all pools hold there, and one step below a pool fails.
+The target must be met for every *pool*, that is, for every number of members that answer. Checking all pools takes
+about twenty times as long as checking one. So the search solves for one pool that often has the largest delta, and then
+checks all pools. If some fail, it continues with the worst of them. The result does not depend on where the search
+starts: it is the grid value at which all pools pass, while some pool fails one step below it.
 """
 
 from __future__ import annotations
@@ -16,16 +17,16 @@ from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsil
 
 LEAST_FLIP = 1e-12
 LEAST_EPSILON = 1e-9
-PRECISION = 1e-6  # of epsilon, relative
+PRECISION = 1e-6  # relative precision of epsilon
 SECANTS = 6  # evaluations after which every second step bisects
 LONGEST = 0.7  # largest secant step, on a log scale
-FIRST_SLOPE = -10.0  # of ln delta against the logarithm of the flip probability or epsilon
+FIRST_SLOPE = -10.0  # initial guess for the slope of ln delta against ln flip or ln epsilon
 
 
 def least_flip(roster: ClassRoster, epsilon: float, delta: float) -> float:
     """Returns the smallest flip probability of five significant digits at which ``roster`` meets (epsilon, delta).
 
-    At (K-1)/K the flipped label does not depend on the label, so that always holds.
+    A solution always exists: with K classes, a flip probability of (K-1)/K makes the output independent of the label.
     """
     most = largest_flip(roster.num_classes)
     usual = 3 * math.log(roster.size + 1) / roster.size / epsilon**2  # probability of each other class
@@ -46,8 +47,8 @@ def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) ->
 
     Args:
         roster: A roster that does not meet ``delta`` at epsilon 0.
-        flip_probability: f, above 0.
-        delta: At least 0.
+        flip_probability: Probability that a label is flipped, above 0.
+        delta: Delta of the guarantee, at least 0.
     """
     local = local_epsilon(flip_probability, roster.num_classes)
 
@@ -70,7 +71,7 @@ def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) ->
 
 
 def _usual_pool(roster: ClassRoster) -> int:
-    """Returns the pool size that often has the largest delta: slightly above the minimum number of answers."""
+    """Guesses the number of answering members with the largest delta: slightly above the roster's minimum."""
     return roster.holding + (roster.size - roster.holding) // 4
 
 
@@ -83,14 +84,14 @@ def _least_step(
     failing_pool: Callable[[float], int | None],
     pool: int,
 ) -> int:
-    """Returns the smallest grid step within ``between`` at which all pools meet the target.
+    """Returns the smallest grid step that meets the target delta for every pool size (number of answering members).
 
     Args:
         value: Increasing function from a grid step to the flip probability or epsilon at that step.
         step_of: Inverse of ``value``, rounded.
-        between: A step that fails, and a larger one that holds.
+        between: Search interval: a step that misses the target, and a larger step that meets it.
         guess: Value to try first.
-        excess: ln(delta/target) of a value and a pool.
+        excess: Returns ln(delta/target) for a value and a pool size.
         failing_pool: Returns the pool size with the largest delta at a value, or None if all pools meet the target.
         pool: Pool size to try first.
     """

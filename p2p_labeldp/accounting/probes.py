@@ -11,11 +11,12 @@ reach only m members, the peer itself included. f is the flip probability, K the
 1. The probes are independent of the selected member. They let the peer report with probability g(m). This is a
    hypergeometric tail, which ignores up to d members that are not ready. So the peer reports the label of one given
    member with probability g(m)/s, and reports at all with probability a(m) = g(m) m/s.
-2. The report reveals most about one of the m members if the others have another label. It then exceeds e^epsilon by
+2. The report reveals most about one of the m members if the others have another label. Its hockey-stick divergence is
+   then
 
        x(m) = g(m)/s [1 - f - e^epsilon q - (m-1)(e^epsilon - 1) q]_+
 
-   as the sum over its outputs of [P(output) - e^epsilon P'(output)]_+. This is 0 once m is large enough.
+   which is the sum over its outputs of [P(output) - e^epsilon P'(output)]_+. This is 0 once m is large enough.
 3. The learner can cut off several peers. Each one that does not report is one of the d that may be missing. Before the
    (d+1)-th such failure, an expected (d+1) a/(1-a) of them report. So all of them together add at most
 
@@ -25,9 +26,9 @@ reach only m members, the peer itself included. f is the flip probability, K the
    d <= s/4 this lowers the roster's delta by more than ``RESERVE`` of 1/s^2, and if d = 0 one failure stops the round.
 
 Only the part of X above the reserve is added to delta. This part is zero at epsilon <= 1 and a tolerated loss of .05,
-where X is at most .02/s^2. Steps 1 to 3 are proved for the reports of the cut-off peers alone. That the sum also covers
-them together with all other reports, and step 4, is not proved but computed: ``tests/accounting/test_probes.py``
-enumerates the exact distribution of all reports for many such arrangements.
+where X is at most .02/s^2. Steps 1 to 3 are proved for the reports of the cut-off peers alone. Two claims are checked
+numerically, not proved: step 4, and that the total delta covers these reports together with all others.
+``tests/accounting/test_probes.py`` enumerates the exact distribution of all reports for many such arrangements.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ LARGE = 190
 USUAL_LOSS = 0.05  # share of members that may be missing; each further twentieth takes one more probe
 RESERVE = 0.02  # share of 1/s^2; in all computed cases with X > 0, at least .046 was available
 MAX_LOSS_FOR_RESERVE = 0.25
-CELLS = 1024  # numbers of reachable members that are tried; in larger clusters each stands for a few, rounded up
+CELLS = 1024  # numbers of reachable members that are tried; in larger clusters each bounds a range of numbers
 
 Floats = npt.NDArray[np.float64]
 
@@ -52,8 +53,9 @@ def number_of_probes(size: int, holding_minimum: int) -> int:
     """Returns how many other members a peer probes: 5, or 7 in clusters above 190 members, but at most ``size`` - 1.
 
     Args:
-        size: s, members of the roster.
-        holding_minimum: h. If more than a twentieth of the members may be missing, a peer sends more probes.
+        size: Number of members in the roster, s.
+        holding_minimum: Number of members that must get an answer. If it lets more than a twentieth of the members be
+            missing, a peer sends more probes.
     """
     further = math.ceil(((size - holding_minimum) / size - USUAL_LOSS) / USUAL_LOSS - 1e-9)
     return min(size - 1, (FEW if size <= LARGE else MORE) + max(0, further))
@@ -65,7 +67,10 @@ def tolerated_silence(size: int, holding_minimum: int) -> int:
 
 
 def pass_probability(size: int, holding_minimum: int, reachable: npt.ArrayLike) -> Floats:
-    """g(m): probability that a peer may report although it reaches only ``reachable`` members, itself included."""
+    """Returns the probability that enough of a peer's probes are answered for the peer to report.
+
+    The peer can reach only ``reachable`` members, itself included. This is g(m) in the module's derivation.
+    """
     others = np.asarray(reachable, dtype=float) - 1
     not_ready = np.minimum(size - holding_minimum, size - 1 - others)
     probes = number_of_probes(size, holding_minimum)
@@ -92,10 +97,10 @@ def cut_off_delta(
     """Returns the delta to add to a roster's delta at ``epsilon``, because a learner can cut peers off; see the module.
 
     Args:
-        size: s, members of the roster.
-        holding_minimum: h, the minimum number of peers that must hold an answer before any reports.
+        size: Number of members in the roster, s.
+        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
         flip_probability: Probability f that a label is flipped.
-        epsilon: At least 0.
+        epsilon: Epsilon at which delta is evaluated, at least 0.
         num_classes: Number of classes, K.
     """
     missing = size - holding_minimum

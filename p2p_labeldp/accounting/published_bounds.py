@@ -10,11 +10,11 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 def paper_epsilon(*, cluster_size: int, flip_probability: float) -> float:
-    """Returns the statement of arXiv 2110.02159v1 for Algorithm 2, solved for eps: (f s)^(-1/2), at delta = 1/s^2.
+    """Returns the epsilon that arXiv 2110.02159v1 states for s members and flip probability f: (f s)^(-1/2).
 
-    The paper: (eps, 1/s^2)-label DP for eps < 1 when every cluster has s >= 1/(phi eps^2) users, labels being flipped
-    with a probability of the order of phi. Constants and logarithms are left out there, so this is an order of
-    magnitude; infinite where it would not be below 1, since nothing is stated there.
+    The paper states (eps, 1/s^2)-label privacy of its Algorithm 2 for eps < 1, if every cluster has s >= 1/(phi eps^2)
+    users and the flip probability is of the order of phi. It omits constants and logarithms, so the result is only an
+    order of magnitude. A result of 1 or more is returned as infinity, because the paper does not cover it.
     """
     product = check_count(cluster_size, "cluster_size") * check_flip(flip_probability)
     return 1 / math.sqrt(product) if product > 1 else math.inf
@@ -33,9 +33,10 @@ def paper_cluster_size(*, epsilon: float, flip_probability: float) -> float:
 
 
 def rule_of_thumb_flip(*, cluster_size: int, epsilon: float) -> float:
-    """Returns the estimate c ln(s)/(s eps^2), at most 1/2. Use it to sanity-check a plan, not to make one.
+    """Estimates the flip probability that s members need as c ln(s)/(s eps^2), at most 1/2. It is no guarantee.
 
-    c = 2 covers eps <= 0.5 up to s = 10^5, c = 3.3 covers every tabulated eps < 1, and c = 1 covers eps >= 1.
+    Use it only to sanity-check a plan. The constant c is 2 for eps <= 0.5 (enough up to s = 10^5), 3.3 for other eps <
+    1 (enough for all tabulated values), and 1 for eps >= 1.
     """
     size, target = check_count(cluster_size, "cluster_size", least=2), check_target(epsilon, "epsilon")
     constant = 2.0 if target <= 0.5 else 3.3 if target < 1 else 1.0
@@ -43,8 +44,9 @@ def rule_of_thumb_flip(*, cluster_size: int, epsilon: float) -> float:
 
 
 def gaussian_epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
-    """Returns epsilon in the Gaussian limit, mu = (1-2f)/sqrt(2 s f (1-f)). It is too small to serve as a bound.
+    """Approximates a cluster's epsilon by that of a Gaussian mechanism. The result is too small to be a bound.
 
+    For s members and flip probability f, the ratio of sensitivity to noise is mu = (1-2f)/sqrt(2 s f (1-f)), and
     delta(eps) = Phi(mu/2 - eps/mu) - e^eps Phi(-mu/2 - eps/mu) (Balle, Wang 2018).
     """
     size, f, target = (

@@ -10,31 +10,31 @@ LEAST_FLIP = 1e-300
 
 
 def check_count(value: int, field: str, least: int = 1) -> int:
-    """Checks for an integer of at least ``least``."""
+    """Returns ``value`` if it is an integer of at least ``least``."""
     return check_integer(value, field, least=least)
 
 
 def check_epsilon(epsilon: float, field: str = "epsilon") -> float:
-    """Checks for a finite number of at least 0."""
+    """Returns ``epsilon`` if it is finite and at least 0."""
     return check_number(epsilon, field, least=0)
 
 
 def check_target(epsilon: float, field: str = "target_epsilon") -> float:
-    """Checks for a finite number above 0."""
+    """Returns ``epsilon`` if it is finite and above 0."""
     if check_epsilon(epsilon, field) == 0:
         raise ConfigurationError("0 given; a positive finite number is needed", field=field)
     return float(epsilon)
 
 
 def check_delta(delta: float, field: str = "delta") -> float:
-    """Checks for a number in [0, 1)."""
+    """Returns ``delta`` if it is in [0, 1)."""
     return check_number(delta, field, least=0, below=1)
 
 
 def check_flip(flip_probability: float, num_classes: int = 2) -> float:
-    """Checks for a probability from 0 to (K - 1)/K.
+    """Returns ``flip_probability`` if it is between 0 and (K - 1)/K for K classes.
 
-    Below ``LEAST_FLIP`` it returns 0, which only weakens guarantees.
+    A value below ``LEAST_FLIP`` becomes 0. This is safe, because it can only overstate the privacy loss.
     """
     flip = check_flip_probability(flip_probability, num_classes)
     return flip if flip >= LEAST_FLIP else 0.0

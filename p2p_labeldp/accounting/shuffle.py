@@ -1,7 +1,7 @@
-"""The shuffle model, for comparison: every flipped label is reported once, anonymously, so T = m.
+"""The shuffle model, for comparison: every flipped label is reported once, anonymously.
 
 This model needs a trusted shuffler. Resampling of the same flips is a post-processing of it (each report picks one of
-the shuffled labels), so its guarantee is never worse, whatever the number of reports from one set of flips.
+the shuffled labels), so resampling is at least as private, whatever the number of reports from one set of flips.
 
 Published bounds, for any local randomizer with eps0: Feldman, McMillan, Talwar, "Hiding among the clones" (FOCS 2021),
 in closed form (Theorem 3.1) and evaluated (Theorem 3.2 with Lemma 3.5: others are clones with probability e^-eps0).
@@ -20,26 +20,26 @@ from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 
 def profile(*, cluster_size: int, flip_probability: float, epsilons: Sequence[float]) -> list[Loss]:
-    """Returns the exact delta(eps) of a shuffle, maximised over label counts and directions; see
-    ``cluster.profile``."""
+    """Returns the delta of a shuffle at each of ``epsilons``, for the worst true labels; see ``cluster.profile``."""
     cluster = _cluster(cluster_size, flip_probability)
     return [loss_at_epsilon(cluster, epsilon) for epsilon in [check_epsilon(epsilon) for epsilon in epsilons]]
 
 
 def loss(*, cluster_size: int, flip_probability: float, delta: float) -> Loss:
-    """Returns the smallest eps with delta(eps) <= ``delta`` for a shuffle, and the label count that attains it."""
+    """Returns the smallest epsilon of a shuffle at ``delta``, and the worst-case labels that attain it."""
     return loss_at_delta(_cluster(cluster_size, flip_probability), check_delta(delta))
 
 
 def epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
-    """Returns the smallest eps with delta(eps) <= ``delta``."""
+    """Returns the smallest epsilon at ``delta`` if a trusted shuffler permutes the cluster's flipped labels."""
     return loss(cluster_size=cluster_size, flip_probability=flip_probability, delta=delta).epsilon
 
 
 def clones_epsilon(*, cluster_size: int, flip_probability: float, delta: float) -> float:
     """Returns the numerical bound of "Hiding among the clones", or the local epsilon if that is smaller.
 
-    There are C ~ Bin(s-1, e^-eps0) clones, of which Bin(C, 1/2) output one.
+    With local epsilon eps0, each other member is a clone of the victim with probability e^-eps0. A clone outputs a fair
+    random bit.
     """
     size, target = check_count(cluster_size, "cluster_size"), check_delta(delta)
     local = local_epsilon(check_flip(flip_probability))
@@ -52,7 +52,7 @@ def clones_closed_form(*, cluster_size: int, flip_probability: float, delta: flo
     """Returns the bound of Theorem 3.1 in "Hiding among the clones", or the local epsilon where it does not apply.
 
     eps <= ln(1 + (e^eps0 - 1)/(e^eps0 + 1) (8 sqrt(e^eps0 ln(4/delta))/sqrt(s) + 8 e^eps0/s)) if
-    eps0 <= ln(s/(16 ln(2/delta))).
+    eps0 <= ln(s/(16 ln(2/delta))). Here eps0 is the local epsilon, and s the cluster size.
     """
     size, target = check_count(cluster_size, "cluster_size"), check_delta(delta)
     local = local_epsilon(check_flip(flip_probability))

@@ -1,7 +1,6 @@
 """Finds the smallest flip probability that meets several targets, or the smallest cluster for a flip probability.
 
-``planning`` plans a roster whose members may fail to answer; without a tolerated loss the plan here is for exactly s
-answers from s members.
+By default, a plan assumes that all members answer. With a tolerated loss, ``planning`` allows for members that fail.
 """
 
 from __future__ import annotations
@@ -23,12 +22,12 @@ class Plan:
     """A flip probability that meets all targets, and its guarantees.
 
     Args:
-        flip_probability: The smallest, to five significant digits, rounded up.
-        epsilon: Evaluated at this flip, against the learner with the colluders planned for; at most the target.
+        flip_probability: Smallest sufficient flip probability, rounded up to five significant digits.
+        epsilon: Resulting epsilon against the learner and the planned number of colluders; at most the target.
         delta: Delta at which ``epsilon`` holds.
-        local_epsilon: Against the learner with all other members.
-        binding: The target that asks for the most flips: ``learner``, ``local`` or ``coalition``.
-        holding_minimum: h, if a loss is tolerated, otherwise None.
+        local_epsilon: Epsilon against the learner and all other members together.
+        binding: The target that needs the largest flip probability: ``learner``, ``local`` or ``coalition``.
+        holding_minimum: Number of members that must get an answer; None if no tolerated loss was given.
     """
 
     flip_probability: float
@@ -54,18 +53,18 @@ def plan(
 
     Args:
         cluster_size: Number of members, s.
-        target_epsilon: Against the learner alone at ``delta``.
-        delta: 1/s^2 if not given.
+        target_epsilon: Largest allowed epsilon against the learner alone.
+        delta: Delta for ``target_epsilon`` and ``coalition_target``. Default: 1/s^2.
         local_target: Optional target against the learner with all other members.
-        colluders: t members, following the protocol, that the learner may work with.
-        coalition_target: Against the learner with the colluders, at ``delta``; ``target_epsilon`` if not given. Unused
-            without colluders.
-        tolerated_loss: Share of members that may fail to answer; None plans for s answers from s.
-        num_classes: K. For K > 2 the certified bound of a roster is used, with h = s if no loss is tolerated.
+        colluders: Number of members that follow the protocol but pass what they see to the learner.
+        coalition_target: Largest allowed epsilon against the learner and the colluders, if there are any. Default:
+            ``target_epsilon``.
+        tolerated_loss: Share of members that may fail to answer; None assumes that all answer.
+        num_classes: Number of classes. With more than two, the upper bound of ``multiclass_rosters`` is used.
 
     Raises:
         ConfigurationError: A target or a share is out of range.
-        ClusterTooSmall: s = 1 without a delta.
+        ClusterTooSmall: The cluster has only one member, and no delta is given.
     """
     size = check_count(cluster_size, "cluster_size")
     target = check_target(target_epsilon)
@@ -93,7 +92,7 @@ def plan(
 
 @dataclass(frozen=True, slots=True)
 class _Planner:
-    """A cluster to plan for, and the delta of its targets."""
+    """Finds flip probabilities, and their epsilons, for one cluster at a fixed delta."""
 
     size: int
     num_classes: int
@@ -107,7 +106,7 @@ class _Planner:
             )
         else:
             flip = planning.least_flip(self._holds(colluders, target))
-        while self.epsilon(colluders, flip) > target:  # rounding of eps itself; a step or two
+        while self.epsilon(colluders, flip) > target:  # epsilon is rounded up, which can cost a step or two
             flip = planning.next_flip(flip, self.num_classes)
         return flip
 
@@ -140,13 +139,13 @@ class _Planner:
 def least_size(*, flip_probability: float, target_epsilon: float, delta: float | None = None, most: int = 10**6) -> int:
     """Returns a cluster size that meets the target against the learner, while one member fewer does not.
 
-    At delta = 1/s^2 a very small cluster can meet a target that a larger one misses, since its delta is large. The
-    returned size is above all such gaps that a search by doubling finds.
+    At delta = 1/size^2, a very small cluster can meet a target that a larger one misses, since its delta is large. To
+    avoid such sizes, the search halves the size from ``most`` until it misses the target, and then bisects.
 
     Args:
         flip_probability: Probability f that a label is flipped.
-        target_epsilon: Against the learner.
-        delta: 1/s^2 of each size if not given.
+        target_epsilon: Largest allowed epsilon against the learner alone.
+        delta: Delta of the guarantee. Default: 1/size^2 for each size that is tried.
         most: The largest size considered.
 
     Raises:

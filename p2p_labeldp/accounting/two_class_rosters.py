@@ -1,13 +1,15 @@
 """Delta of a two-class roster, whichever members fail to answer: exact values and fast checks.
 
-``planning`` has the definitions. ``TwoClassRoster.delta`` evaluates the sum over the numbers of reports r, for every
-pool that may be the worst. ``fits`` decides with the bounds of ``roster_blocks``, which takes some milliseconds.
+``planning`` defines delta as a sum over the number r of reports, maximised over the *pool*, the number p of members
+that answer. ``TwoClassRoster.delta`` evaluates this sum for every pool that may be the worst. ``fits`` compares delta
+with a limit by the bounds of ``roster_blocks``, which takes some milliseconds.
 
 The sum is not evaluated for all r. delta_{r,p} grows with r, because leaving out reports is post-processing, and it is
-at most the local delta [1 - f - e^eps f]_+. So every r that is not evaluated lies between two known values.
+at most the local delta [1 - f - e^eps f]_+. So the delta of every other r lies between two known values.
 
-Above ``LARGEST_BLOCKS`` members rounding would hide the allowed delta. There the exact calculation of one cluster
-bounds all pools (``TwoClassRoster.bound``), and a plan has up to a third more flips than necessary.
+Above ``LARGEST_BLOCKS`` members, rounding errors would use up too much of the allowed delta. There the exact
+calculation of one cluster bounds all pools (``TwoClassRoster.bound``), and a plan has up to a third more flips than
+necessary.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 TAIL = 1e-24  # mass that is truncated from each distribution and added to delta
 CLOSED = 1 + 1e-10  # bounds whose ratio is below this count as equal
 PRECISE = 0.2  # share of the allowed delta up to which rounding in ``roster_blocks`` is accepted
-EXACT_SIZE = 1000  # above it, exact sums take too long
+EXACT_SIZE = 1000  # members; in larger rosters, exact sums take too long
 LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` takes more than a fifth of 1/s^2
 RARE = 1e-3  # share of the allowed delta that ``bound`` spends on each of its two rare events
 LEAST_DELTA = 1e-300
@@ -40,8 +42,8 @@ class TwoClassRoster:
 
     Args:
         size: Number of members, s.
-        holding: Minimum number h of members that hold an answer.
-        colluders: t, below s.
+        holding: Peers report only if at least this many members, h, got an answer to their label request.
+        colluders: Number of members that collude with the learner, below ``size``.
     """
 
     def __init__(self, size: int, holding: int, colluders: int) -> None:
@@ -81,11 +83,12 @@ class TwoClassRoster:
         return high
 
     def bound(self, flip_probability: float, epsilon: float, rare: float) -> float:
-        """Returns the upper bound on delta, by the exact calculation of one cluster.
+        """Returns an upper bound on the delta of a large roster, from the exact delta of a single smaller cluster.
 
-        Pools below p0 have h answers with probability at most ``rare``. For larger ones let the learner see the flipped
-        labels of all but p0 members, and which reports are theirs. N ~ Bin(s, p0/s) reports are left, and delta grows
-        with N. So N counts as a number that it exceeds with probability at most ``rare``.
+        Choose p0 so that, if fewer than p0 of the s members answer, peers report with probability at most ``rare``. If
+        more answer, let the learner see the flipped labels of all but p0 members, and which reports are theirs. This
+        leaves N ~ Bin(s, p0/s) reports. Delta grows with N, so N is replaced by a number that it exceeds with
+        probability at most ``rare``.
 
         Each member is drawn with probability at most (1 + s/2^64)/s. Over s draws this bias is a factor of 1 + x, with
         x = s^2/2^64. To cover it, delta is evaluated at epsilon - 2x and multiplied by 1 + x.
@@ -102,7 +105,7 @@ class TwoClassRoster:
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
     def worst_pool(self, flip_probability: float, epsilon: float) -> float:
-        """Returns the largest delta over all pool sizes. A pool's bound is refined only if it can be the largest."""
+        """Returns the largest delta over all numbers of answering members. Refines only bounds that can be largest."""
         known = 2 * self.colluders
         pools = [
             _AnsweringPool(self.size, self.holding, pool, known, flip_probability, epsilon)
@@ -110,7 +113,7 @@ class TwoClassRoster:
         ]
         pools[0].refine()
         worst = pools[0].lower
-        for pool in pools:  # a first bound for those that may matter
+        for pool in pools:  # first refine each pool that could be the worst once
             if pool.upper > worst and pool.lower == 0:
                 pool.refine()
         for pool in sorted(pools, key=lambda pool: -pool.lower):
@@ -124,7 +127,7 @@ class TwoClassRoster:
 def fit_together(
     rosters: Sequence[TwoClassRoster], flips: Sequence[float], epsilon: float, deltas: Sequence[float]
 ) -> list[bool]:
-    """Returns ``fits`` for each roster with its flip probability and delta. All need the same number of colluders."""
+    """Returns whether each roster meets ``epsilon`` at its delta. All need the same number of colluders."""
     fits, room = [False] * len(rosters), [0.0] * len(rosters)
     blocks = []
     for i, (roster, flip, delta) in enumerate(zip(rosters, flips, deltas, strict=True)):
@@ -156,7 +159,7 @@ def fit_together(
 
 
 class _AnsweringPool:
-    """Lower and upper bound on the delta of one pool, a sum over the number r of reports. ``refine`` tightens them."""
+    """Lower and upper bound on a roster's delta if exactly ``pool`` members answer. ``refine`` tightens them."""
 
     def __init__(self, size: int, holding: int, pool: int, known: int, flip_probability: float, epsilon: float) -> None:
         unknown = max(1, pool - known)  # the victim is one of them
@@ -176,7 +179,7 @@ class _AnsweringPool:
         self.lower = 0.0
 
     def refine(self) -> bool:
-        """Evaluates one more number of reports. Returns False if none is left that can tighten the bounds."""
+        """Tightens the bounds by computing delta for one more number of reports. Returns False if none would help."""
         reports = self._widest_gap()
         if reports is None:
             return False

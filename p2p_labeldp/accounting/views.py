@@ -1,4 +1,4 @@
-"""Computes one ``Guarantee`` for each adversary, for every report and table.
+"""Computes the ``Guarantee`` against each adversary (*view*), for a cluster of s members with flip probability f.
 
 - ``learner``: the learner alone, at delta (1/s^2 unless given).
 - ``learner+t``: with t members that follow the protocol and keep query logs. One of them asks the victim with
@@ -49,17 +49,19 @@ def views(
     Args:
         cluster_size: Number of members, s.
         flip_probability: Probability f that a label is flipped.
-        delta: For all views; if not given, 1/s^2 for the learner and p (1-f) + 1/s^2 for coalitions.
-        colluders: Sizes t of coalitions to state; sizes of 0, or of s and more, are left out.
+        delta: Delta against the learner and against each coalition. Default: 1/s^2 for the learner. A coalition's
+            default is larger by (1-f) times the probability that a colluder selects the victim.
+        colluders: Numbers t of colluding members, one for each ``learner+t``. Values of 0, or of s and more, are
+            skipped.
         exchange: ``resample``, or ``permute`` (a trusted shuffler).
         num_classes: Number of classes, K.
-        reports: r of each round; s if not given.
+        reports: Number of reports in each round. Default: s.
         rounds: Number of rounds, R.
         fresh: Whether each round draws new flips.
 
     Raises:
         ConfigurationError: An argument is out of range.
-        ClusterTooSmall: s = 1 without a delta.
+        ClusterTooSmall: The cluster has only one member, and no delta is given.
         UnsupportedComposition: No accountant covers this combination of arguments.
     """
     size = check_count(cluster_size, "cluster_size")
@@ -86,8 +88,8 @@ def roster_views(
 
     Args:
         plan: The parameters that the learner signed.
-        target_epsilon: Stated for the learner if the roster meets it at 1/s^2. This saves the search for epsilon.
-        colluders: Sizes of coalitions to state, each at its default delta (see the module).
+        target_epsilon: Returned as the epsilon against the learner if the roster meets it, which saves a search.
+        colluders: Numbers of colluding members. Each gets a guarantee at the default delta of ``views``.
     """
     size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
     if target_epsilon is not None and roster_fits(size, holding, f, target_epsilon, plan.delta, num_classes=classes):
@@ -141,7 +143,7 @@ class _Release:
         self.size, self.flip, self.exchange, self.num_classes = size, flip, exchange, num_classes
         self.rounds, self.fresh = rounds, fresh
         each = size if reports is None else check_count(reports, "reports")
-        self.reports = each if fresh else each * rounds  # memoised flips: one long round
+        self.reports = each if fresh else each * rounds  # rounds that reuse the flips count as one long round
         self.each = each
         if exchange == PERMUTE and (fresh or each != size):
             raise UnsupportedComposition(

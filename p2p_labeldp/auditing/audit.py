@@ -29,9 +29,9 @@ class Audit:
     """Result of an audit.
 
     Args:
-        bound: Lower bound on epsilon. If both directions were tried, the larger one.
-        events: The tail events, chosen before the data.
-        conformance: The p-values.
+        bound: Lower bound on epsilon; the largest that any of ``events`` gave.
+        events: Threshold tests on the number of reported ones, chosen before any round was observed.
+        conformance: Results of the tests of whether the rounds have the expected distribution.
         trials: Number of rounds behind the bound, on both data sets together.
     """
 
@@ -42,7 +42,7 @@ class Audit:
 
     @property
     def verdict(self) -> ConformanceVerdict:
-        """Verdict of the tests. It does not depend on the lower bound."""
+        """Whether the rounds passed the tests of their distribution. It does not depend on the bound on epsilon."""
         return self.conformance.verdict
 
     def record(self) -> dict[str, Any]:
@@ -58,7 +58,7 @@ class Audit:
 
 
 def default_delta(cluster_size: int) -> float:
-    """Returns 1/s^2, the delta of the paper.
+    """Returns 1/s^2 for a cluster of s members, the delta of the protocol's guarantee.
 
     Raises:
         ConfigurationError: s = 1, where 1/s^2 = 1 guarantees nothing.
@@ -84,23 +84,23 @@ def audit(
     both_directions: bool = False,
     against_itself: bool = False,
 ) -> Audit:
-    """Audits a mechanism that is stated to be Algorithm 2 with binary labels.
+    """Audits a mechanism that claims to flip and resample binary labels: bounds epsilon and tests the distribution.
 
     Args:
-        draw_ones: Returns T, the number of ones among the reports.
+        draw_ones: Runs rounds and returns T, the number of ones among the reports of each round.
         cluster_size: Number of members, s.
-        flip_probability: The stated f. The events are chosen from the distributions that it implies. The bound is valid
-            even if the mechanism uses another one.
-        trials: Total number of rounds for the bound, half of them with k ones and half with k + 1.
+        flip_probability: Flip probability that the mechanism claims to use. It determines the threshold on T that
+            separates the two data sets. The bound is valid even if the claim is false.
+        trials: Total number of rounds for the bound, half of them on each of two neighbouring data sets.
         draw_rounds: Returns whole rounds, in which no member or all members have label 1. The audit inspects
             SHOWN_LABELS labels, or ``trials`` rounds if that is less, in addition to the trials. Without this function,
             the verdict depends only on T. It then cannot detect that peers never select themselves, and it also uses T
             of ``trials`` / 10 rounds in which all members have label 1.
         delta: Delta of the bound. Default: 1/s^2.
         confidence: Confidence of the bound.
-        ones: Number k of members with label 1.
-        both_directions: Whether to take the larger bound of both directions, each end at alpha / 4. Otherwise the
-            direction with the larger expected bound is chosen before the data, at alpha / 2.
+        ones: Number k of members with label 1 in the first data set. Its neighbour has k + 1.
+        both_directions: Whether to test both tails of T and take the larger bound, which halves the error probability
+            allowed for each. Otherwise the tail with the larger expected bound is chosen in advance.
         against_itself: Whether both halves use the same data, as a control. The bound is then expected to be 0.
 
     Raises:
@@ -155,15 +155,16 @@ def audit_of_rounds(
 ) -> Audit:
     """Audits rounds that were run before, if their true labels are known. The events of any engine contain such rounds.
 
-    The bound uses the rounds in which k or k + 1 members have label 1 and all members reported. The tail event is
-    chosen from the number of these rounds, not from the reports. The tests of the distribution use all rounds.
+    The bound uses the rounds in which k or k + 1 members have label 1 and all members reported. The threshold that
+    separates the two data sets is chosen from the number of these rounds, not from the reports. The tests of the
+    distribution use all rounds.
 
     Args:
         rounds: Rounds with labels and reports.
-        flip_probability: The stated f.
+        flip_probability: Flip probability that the mechanism claims to use.
         delta: Delta of the bound. Default: 1/s^2.
         confidence: Confidence of the bound.
-        ones: Number k of members with label 1.
+        ones: Number k of members with label 1 in the first data set. Its neighbour has k + 1.
 
     Raises:
         ConfigurationError: A number is out of range, or one of the two data sets has no complete round.

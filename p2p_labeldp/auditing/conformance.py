@@ -25,7 +25,7 @@ other.
 
 The table has the number of rounds after which each fault is detected at f = .1, found by simulation (in all of 100
 seeds; in all of 30 for the first line and the last column). tests/auditing/test_broken_mechanisms.py repeats them. The
-columns are for whole rounds, and for T alone with k = 0:
+columns are for whole rounds, and for T alone if no member has label 1:
 
     fault                                            s = 16    s = 100    T alone, s = 100
     flip probability 5 % too small                   25,000      5,000               8,000
@@ -35,7 +35,7 @@ columns are for whole rounds, and for T alone with k = 0:
     one member is selected twice as often               300        500                   -
     two members share a seed                             12         10                   -
 
-In the first line the number of labels matters: about 40,000 / f.
+Detecting the first fault takes about 40,000 / f labels in total, whatever the cluster size.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ SIGNIFICANCE = 1e-9
 
 
 class ConformanceVerdict(StrEnum):
-    """Result of all tests."""
+    """Whether the observed rounds passed all tests of their distribution."""
 
     PASS = "pass"  # noqa: S105  a verdict, no password
     FAIL = "fail"
@@ -109,8 +109,8 @@ def conformance(
     """Compares rounds with the distribution of the mechanism. The clusters can have different sizes.
 
     Args:
-        *observed: Whole rounds, values of T, or both. They must be independent of each other.
-        flip_probability: The stated f, or a mapping from cluster size to f.
+        *observed: Whole rounds, counts of reported ones, or both. They must be independent of each other.
+        flip_probability: Flip probability that the mechanism claims to use, or one for each cluster size.
         significance: Probability that a correct mechanism fails.
 
     Raises:

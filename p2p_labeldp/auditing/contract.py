@@ -45,7 +45,7 @@ class ContractReport:
     """Result for each requirement that applies to the mechanism.
 
     Args:
-        clauses: Empty text for each requirement that is met, otherwise the observed fault.
+        clauses: For each requirement's name, the observed fault, or an empty string if the requirement is met.
         bound: Lower bound that was compared with the stated epsilon, if there is one.
         conformance: Result of the distribution tests, if the mechanism shows rounds.
     """
@@ -70,7 +70,7 @@ def check(
 
     Args:
         mechanism: The mechanism to test.
-        cluster_size: Members of a row. 1 is enough for a local mechanism.
+        cluster_size: Number of labels in one run of the mechanism. 1 is enough for a local mechanism.
         seed: Seed of the generators that the mechanism gets.
         trials: Runs on each data set of the audit.
         rows: Runs for the other requirements.

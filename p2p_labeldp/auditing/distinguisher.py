@@ -1,10 +1,10 @@
-"""The best test between two neighbouring clusters, from distributions of T that are computed only for audits.
+"""Finds the test that best distinguishes two neighbouring clusters by their reports.
 
 T is the number of reports with a chosen label, called "one". With K classes it can be any of them; all others are
-"zeros". In a cluster of s members, k of them with a one, each label is flipped once: a one stays with probability 1 -
-f, and a zero becomes a one with probability f / (K - 1). So m, the number of ones among the flipped labels, is Bin(k, 1
-- f) + Bin(s - k, f / (K - 1)). Each of r reports is the flipped label of a uniformly drawn member, so T given m is
-Bin(r, m / s).
+"zeros". In a cluster of s members, k of them with a one, each label is flipped once: a one stays with probability
+1 - f, and a zero becomes a one with probability f / (K - 1). So m, the number of ones among the flipped labels, is
+Bin(k, 1 - f) + Bin(s - k, f / (K - 1)). Each of r reports is the flipped label of a uniformly drawn member, so T given
+m is Bin(r, m / s).
 
 Neighbours have k and k + 1 ones. Bin(r, m / s) has a monotone likelihood ratio in m, and m has one in k. Such kernels
 compose (Karlin, Total Positivity, 1968, chapter 3), so the likelihood ratio of the neighbours is monotone in T. By
@@ -54,8 +54,7 @@ def binomial_distribution(trials: int, probability: float) -> Reals:
 
 
 def flipped_distribution(*, cluster_size: int, ones: int, flip_probability: float, classes: int = 2) -> Reals:
-    """Returns the distribution of m, the ones among the flipped labels of a cluster with ``ones`` true ones, shape
-    (cluster_size + 1,)."""
+    """Returns P(m flipped labels are 1) for m = 0 .. cluster_size, if ``ones`` true labels are 1."""
     ranges.cluster(cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=classes)
     kept = binomial_distribution(ones, 1.0 - flip_probability)
     risen = binomial_distribution(cluster_size - ones, flip_probability / (classes - 1))
@@ -65,14 +64,14 @@ def flipped_distribution(*, cluster_size: int, ones: int, flip_probability: floa
 def ones_distribution(
     *, cluster_size: int, ones: int, flip_probability: float, reports: int | None = None, classes: int = 2
 ) -> Reals:
-    """Returns the distribution of T, the ones among the reports.
+    """Returns the distribution of T, the number of reports with label 1.
 
     Args:
         cluster_size: s, number of members that answer requests.
-        ones: k, number of members with a true one.
-        flip_probability: f. A flipped label is uniform over the other classes.
+        ones: Number of members with true label 1.
+        flip_probability: Probability that a label is replaced by a uniformly drawn other class.
         reports: r, number of reports that arrived. Default: s.
-        classes: K. One of these classes counts as a one.
+        classes: Number of classes.
 
     Returns:
         P(T = t), shape (reports + 1,).
@@ -101,16 +100,16 @@ def ones_distribution(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TailEvent:
-    """An event {T <= t} or {T >= t}, chosen before data are drawn, and its probabilities for both neighbours.
+    """A threshold test on T, the number of reported ones, and its probabilities on two neighbouring data sets.
 
     Args:
-        ones: k. The neighbours have k and k + 1 ones.
-        direction: ``add``: {T <= threshold}, more likely with k ones. ``remove``: {T >= threshold}, more likely with k
-            + 1.
-        threshold: t.
+        ones: Number k of members with label 1 in the first data set. Its neighbour has k + 1.
+        direction: ``add`` for {T <= threshold}, which is more likely with k ones. ``remove`` for {T >= threshold},
+            which is more likely with k + 1.
+        threshold: Value of T at which the tail starts, chosen before any round is observed.
         probability: Probability of the event for the neighbour where it is more likely.
         probability_neighbour: Probability of the event for the other neighbour.
-        expected_epsilon_lower: Clopper-Pearson bound if the counts equal their expectation.
+        expected_epsilon_lower: Lower bound on epsilon if the event occurs exactly as often as expected.
     """
 
     ones: int
@@ -161,11 +160,12 @@ def best_event(
         flip_probability: Probability f that a label is flipped.
         trials: Number of rounds that will be run on each of the two data sets.
         delta: Delta at which epsilon is to be bounded.
-        alpha: Allowed error of each of the two Clopper-Pearson ends.
-        ones: k. The worst k against the learner is 0 or next to it, or by symmetry s - 1.
+        alpha: Error probability of each of the two one-sided Clopper-Pearson bounds.
+        ones: Number of members with label 1 in the first data set; its neighbour has one more. The privacy loss is
+            largest at or next to 0, or by symmetry at s - 1.
         direction: Direction of the event. Default: the one with the larger expected bound, chosen before the data.
         classes: Number of classes, K.
-        reports: r. Default: s.
+        reports: Number of reports in a round. Default: s.
 
     Raises:
         ConfigurationError: An argument is out of range.

@@ -1,4 +1,4 @@
-"""Tests behind a verdict. Each one compares one feature of the rounds with its exact distribution.
+"""Statistical tests of observed rounds. Each one compares one statistic with its exact distribution.
 
 A test adds p-values under its name to ``Findings`` if the rounds contain what it needs, otherwise nothing.
 conformance.py lists the names and their meaning.
@@ -37,7 +37,7 @@ class Flips:
             self._by_size[size] = ranges.flip(claimed[size] if isinstance(claimed, Mapping) else claimed, classes)
 
     def of(self, size: int) -> float:
-        """Returns f for clusters of ``size``."""
+        """Returns the stated flip probability for clusters of ``size`` members."""
         return self._by_size[size]
 
 
@@ -107,8 +107,11 @@ def _ones_distribution(size: int, ones: int, f: float, classes: int) -> Reals:
 
 
 def check_flips(found: Findings, rounds: Sequence[Rounds], flips: Flips) -> None:
-    """Tests the flip rate in total and for each true label. The counts of all parts are added up, so that many small
-    clusters together still detect a fault."""
+    """Tests the flip rate: in total, for each true label and for each member.
+
+    The first two add up the counts of all ``rounds``, so that many small clusters together still reveal a fault. With
+    more than two classes, it also tests that flips choose the other classes uniformly.
+    """
     totals: dict[int, list[tuple[int, int, float]]] = {}  # by label: flips, labels and f of each part
     for part in rounds:
         flipped = _flipped_as_seen(part)
@@ -153,8 +156,11 @@ def _flipped_as_seen(part: Rounds) -> Array | None:
 
 
 def check_mates(found: Findings, part: Rounds) -> None:
-    """Tests whether members are selected uniformly: by position, by eighth of the roster, by distance to the peer, and
-    for each peer; also how many different members were selected."""
+    """Tests whether peers select the member whose label they request uniformly.
+
+    Selections are counted by position in the roster, by eighth of the roster, by distance to the peer, and for each
+    peer. The number of different selected members is tested too.
+    """
     if part.mates is None:
         return
     s = part.cluster_size
@@ -183,7 +189,7 @@ def check_mates(found: Findings, part: Rounds) -> None:
 
 
 def check_self_picks(found: Findings, rounds: Sequence[Rounds]) -> None:
-    """Tests how often peers select themselves, over all parts together."""
+    """Tests whether peers select themselves with probability 1 / cluster size, over all ``rounds`` together."""
     drawn = [(part, part.mates) for part in rounds if part.mates is not None]
     if drawn:
         picks = sum(int(np.count_nonzero(mates == np.arange(part.cluster_size))) for part, mates in drawn)
@@ -194,8 +200,7 @@ def check_self_picks(found: Findings, rounds: Sequence[Rounds]) -> None:
 
 @lru_cache(maxsize=16)
 def occupancy_distribution(size: int) -> Reals:
-    """Returns the probability that ``size`` uniform draws from ``size`` members hit exactly j different ones, shape
-    (size + 1,)."""
+    """Returns P(``size`` uniform draws from ``size`` members hit exactly j different ones), for j = 0 .. size."""
     distribution = np.zeros(size + 1)
     distribution[0] = 1.0
     old = np.arange(size + 1) / size
@@ -273,7 +278,7 @@ def _joint(flipped_ones: Array, ones: Array, own: Array, size: int) -> float:
 
 
 def check_coins(found: Findings, part: Rounds, f: float) -> None:
-    """Tests whether members, clusters, rounds or purposes share random choices."""
+    """Tests that flips and selections are independent: of each other, and across members, clusters and rounds."""
     size, columns = part.cluster_size, part.clusters * part.cluster_size
     lags = sorted({1, size, *(back * columns for back in range(1, 5))})  # members, clusters, up to four rounds
     flips = None

@@ -35,12 +35,12 @@ from p2p_labeldp.events import (
 
 MATE_FAILURE = 1e-9
 """Probability that uniform selections are reported as not uniform, over all scenarios of a search."""
-AFTER_ACCEPTANCE = (None, Reason.NO_RECEIPT, Reason.CRASHED)
+AFTER_ACCEPTANCE = (None, Reason.NO_RECEIPT, Reason.CRASHED)  # possible for a peer whose report was accepted
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rules:
-    """Parameters of the manifest. Times are in seconds after the opening."""
+    """Deadlines and privacy parameters of a round, from its manifest. Times are in seconds after the round opened."""
 
     join: float
     exchange: float
@@ -94,12 +94,13 @@ class Witnessed:
         unable_until: Last time at which each party was stopped, disconnected or waiting for its disk.
         held_up: Intervals in which each party was stopped or waited for its disk, by its own clock.
         known: Members that each peer knew half a gossip period before the join deadline.
-        commitments: Digest and members of the roster that each peer accepted.
+        commitments: The roster that each peer accepted.
         asks: (peer, selected member, request) of every request that an honest peer sent.
         answers: Every answer that an honest peer sent.
         sent_reports: (peer, report) of every report that an honest peer sent.
         receipts: (peer, report) of every receipt that the learner sent.
-        timed: For each peer that followed a timetable: the end of its first requests, and of its exchange phase.
+        timed: For each peer that followed a timetable instead of the manifest's deadlines: the two times that
+            ``exchange_of`` returns.
     """
 
     rules: Rules
@@ -145,7 +146,7 @@ def broken(seen: Witnessed) -> list[str]:
 
 
 def holding_minimum(size: int, tolerated_loss: float) -> int:
-    """Returns ceil((1 - tolerated_loss) size). The loss is read as an exact decimal number."""
+    """Returns how many members must get an answer: ceil((1 - tolerated_loss) size), in exact decimal arithmetic."""
     return -int(-(1 - Fraction(str(tolerated_loss))) * size // 1)
 
 

@@ -5,8 +5,9 @@ times in n runs on one data set and x' times in n' runs on the other, then with 
 
     epsilon >= log((CP_low(x) - delta) / CP_high(x')),
 
-where each of the two ends has an error of alpha / 2 (Clopper and Pearson, Biometrika 26, 1934). The event and its
-direction must be chosen before the data. If the larger of two bounds is taken, each end has an error of only alpha / 4.
+where CP_low and CP_high are one-sided confidence limits, each with error probability alpha / 2 (Clopper and Pearson,
+Biometrika 26, 1934). The event and its direction must be chosen before the data. If the larger of two bounds on epsilon
+is taken, each limit gets only alpha / 4.
 
 A lower bound is an observation, not a guarantee. It has its own type without a field ``epsilon``, so that it cannot be
 printed as a guarantee.
@@ -32,16 +33,14 @@ CONFIDENCE = 0.99
 
 
 def clopper_pearson_low(successes: Any, trials: int, alpha: float) -> Reals:
-    """Returns the lower end of the interval, elementwise. The true probability is below it with probability at most
-    ``alpha``."""
+    """Returns the lower confidence limit of a success probability, at confidence 1 - ``alpha``, elementwise."""
     x = np.asarray(successes, dtype=np.float64)
     ends = special.betaincinv(np.maximum(x, 1e-300), trials - x + 1.0, alpha)
     return np.asarray(np.where(x <= 0.0, 0.0, ends))
 
 
 def clopper_pearson_high(successes: Any, trials: int, alpha: float) -> Reals:
-    """Returns the upper end of the interval, elementwise. The true probability is above it with probability at most
-    ``alpha``."""
+    """Returns the upper confidence limit of a success probability, at confidence 1 - ``alpha``, elementwise."""
     x = np.asarray(successes, dtype=np.float64)
     ends = special.betainccinv(x + 1.0, np.maximum(trials - x, 1e-300), alpha)
     return np.asarray(np.where(x >= trials, 1.0, ends))
@@ -49,13 +48,13 @@ def clopper_pearson_high(successes: Any, trials: int, alpha: float) -> Reals:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Tally:
-    """Counts of one event, chosen before the data, on two neighbouring data sets.
+    """How often an event, chosen in advance, occurred on each of two neighbouring data sets.
 
     Args:
-        direction: Name of the event's direction, for the record.
-        hits: Number of runs in the event, on the data set where it is more likely.
+        direction: Name that identifies the event in the audit's result.
+        hits: Number of runs in which the event occurred, on the data set where it is more likely.
         trials: Number of runs on this data set.
-        hits_neighbour: Number of runs in the event, on the other data set.
+        hits_neighbour: Number of runs in which the event occurred, on the other data set.
         trials_neighbour: Number of runs on the other data set.
 
     Raises:
@@ -80,7 +79,8 @@ class LowerBound:
     """Epsilon at ``delta`` is at least ``epsilon_lower``. This is wrong with probability at most 1 - ``confidence``.
 
     Args:
-        epsilon_lower: Finite and at least 0. 0 means that no privacy loss was observed, not that there is none.
+        epsilon_lower: The bound, finite and at least 0. 0 means that no privacy loss was observed, not that there is
+            none.
         confidence: Probability that the statement holds, before the data are known.
         delta: Delta of the bound.
         direction: Direction of the event that gave the bound.
@@ -101,10 +101,10 @@ class LowerBound:
 
 
 def lower_bound(*tallies: Tally, delta: float, confidence: float = CONFIDENCE) -> LowerBound:
-    """Returns the bound from one tally, or the larger bound of several, which then share the allowed error.
+    """Returns the largest lower bound on epsilon from any of ``tallies``, corrected for their number (union bound).
 
     Args:
-        *tallies: Counts, one for each event.
+        *tallies: For each event, how often it occurred on two neighbouring data sets.
         delta: Delta of the bound, in [0, 1).
         confidence: Confidence of the whole statement, in (0, 1).
 
@@ -127,8 +127,7 @@ def lower_bound(*tallies: Tally, delta: float, confidence: float = CONFIDENCE) -
 
 
 def union_bound_alpha(confidence: float, tallies: int = 1) -> float:
-    """Returns the error probability allowed for each Clopper-Pearson bound, if ``tallies`` events share
-    ``confidence``."""
+    """Splits the error probability 1 - ``confidence`` evenly among the two confidence limits of each event."""
     return (1.0 - ranges.confidence(confidence)) / (2 * tallies)
 
 

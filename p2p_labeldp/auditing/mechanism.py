@@ -1,8 +1,8 @@
 """Interface of users' mechanisms, and a lower bound on epsilon for any mechanism.
 
 A mechanism converts true labels into outputs, one for each member. In a local mechanism, an output depends only on the
-label of its own member. In other mechanisms, a row is a cluster. The adversary sees all outputs and knows which member
-each one belongs to.
+label of its own member. In other mechanisms, it can depend on all labels of the cluster. The adversary sees all outputs
+and knows which member each one belongs to.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class Mechanism(Protocol):
 
 @runtime_checkable
 class ShowsRounds(Protocol):
-    """A mechanism that implements Algorithm 2 and shows flips and selected members."""
+    """A mechanism that flips and resamples labels, and lets an audit see its flips and selected members."""
 
     flip_probability: float
     classes: int
@@ -81,8 +81,7 @@ class Source:
     rng: np.random.Generator
 
     def ones(self, *, ones: int, rounds: int) -> Array:
-        """Runs new rounds in which the first ``ones`` members have label 1; counts the outputs that equal 1, shape
-        (rounds,)."""
+        """Runs rounds in which the first ``ones`` members have label 1; returns how many outputs are 1 in each."""
         row = np.zeros(self.cluster_size, dtype=np.int64)
         row[:ones] = 1
         return np.concatenate(
@@ -90,7 +89,7 @@ class Source:
         )
 
     def rounds(self, *, labels: Array) -> Rounds:
-        """Returns whole rounds, with everything that the mechanism shows."""
+        """Runs one round for each row of ``labels``. Includes flips and selections if the mechanism exposes them."""
         if isinstance(self.mechanism, ShowsRounds):
             return self.mechanism.show(labels, self.rng)
         outputs = self.mechanism.sample(labels.astype(np.int64), self.rng)
@@ -112,14 +111,14 @@ def measured_epsilon(
 ) -> LowerBound:
     """Returns a lower bound on epsilon of any mechanism, without knowledge of its distribution.
 
-    For each pair of labels (a, b), member 0 has label a or b, and all other members have the first label, or all have
-    the last one. The outcome consists of the output of member 0 and the number of other outputs that equal a. The first
+    For each pair of labels (a, b), member 0 has label a or b, and the other members are all in class 0 or all in the
+    last class. The outcome consists of the output of member 0 and the number of other outputs that equal a. The first
     half of the runs ranks the outcomes by likelihood ratio and chooses the best set of outcomes as the event. The
-    second half gives the counts. All pairs share the allowed error.
+    second half counts how often this event occurs. A union bound covers all pairs.
 
     Args:
         mechanism: Any mechanism.
-        cluster_size: s, the members of a row. 1 shows what a local mechanism does to one label.
+        cluster_size: Number of labels in one run. 1 is enough for a local mechanism.
         trials: Number of runs on each data set of each pair.
         rng: Random generator of the runs.
         delta: Delta of the bound.

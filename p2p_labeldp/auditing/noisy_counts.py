@@ -1,7 +1,8 @@
 """Audits a noisy count whose noise should be at least discrete Laplace noise.
 
-Without the protected label the count is 0, with it 1. The events "at most 0" and "at least 1" distinguish these best if
-the noise is right. If shares of it are missing, it has a peak at 0, which the events "0" and "1" find.
+The true count is 0 or 1, depending on the protected label. With correct noise, the events "at most 0" and "at least 1"
+distinguish the two cases best. If some members' noise shares are missing, the noise is 0 too often, which the events
+"exactly 0" and "exactly 1" detect.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ def audit_count(
 
     Args:
         draw: Takes the true count and a number of rounds, and returns the noisy count of each.
-        trials: Rounds of both true counts together.
+        trials: Total number of rounds, half with true count 0 and half with true count 1.
         delta: Delta of the bound.
         confidence: Confidence of the bound.
     """

@@ -117,7 +117,7 @@ class OnesSample:
 
 
 class DrawsOnes(Protocol):
-    """Function that runs whole rounds and returns only the number T of reported ones, as a fast engine can."""
+    """Function that runs rounds and returns only the number of reports with label 1 in each, which is fast."""
 
     def __call__(self, *, ones: int, rounds: int) -> Array:
         """Runs new independent rounds in which ``ones`` members have label 1.

@@ -2,7 +2,8 @@
 
 A verdict that is wrong with probability 10^-9 depends on extreme tails. There, chi-squared and normal approximations
 are wrong by large factors, above all for the few rounds that real processes can run. Each function here returns a p
-with P(p <= u) <= u under the null hypothesis, for every u in [0, 1]. This costs some power, but the exponent is right.
+with P(p <= u) <= u under the null hypothesis, for every u in [0, 1]. This costs some power, but the bounds decay at the
+correct exponential rate.
 """
 
 from __future__ import annotations
@@ -37,22 +38,22 @@ def binomial_at_least(successes: int, trials: int, probability: float) -> float:
 
 
 def binomial(successes: int, trials: int, probability: float) -> float:
-    """Two-sided test: twice the smaller tail, at most 1."""
+    """Returns the p-value of a two-sided exact binomial test: twice the smaller tail, at most 1."""
     upper = binomial_at_least(successes, trials, probability)
     lower = binomial_at_least(trials - successes, trials, 1.0 - probability)
     return min(1.0, 2.0 * min(upper, lower))
 
 
 def chernoff(total: float, log_moment: Callable[[float], float], *, scale: float) -> float:
-    """Two-sided bound for a sum X with mean 0: 2 min over u of exp(log E e^(uX) - u total), with u on the side of
-    ``total``.
+    """Returns a two-sided p-value for a sum X with mean 0, by Chernoff's bound.
 
-    Every u gives a valid bound, so the search for the minimum need not be exact. It is a golden-section search, because
-    the function is convex.
+    The p-value is 2 min exp(log E e^(uX) - u total), over all u with the sign of ``total``. Every u gives a valid
+    bound, so the search for the minimum need not be exact. It is a golden-section search, because the function is
+    convex.
 
     Args:
         total: Observed value of X.
-        log_moment: u -> log E e^(uX), 0 at 0.
+        log_moment: Logarithm of the moment generating function, u -> log E e^(uX).
         scale: Approximate size of u, about the inverse of the standard deviation of X. The search covers up to 4,000
             times this.
     """
@@ -138,9 +139,10 @@ class Sample:
 def fit(samples: Sequence[Sample]) -> float:
     """Goodness-of-fit test of whole numbers, over several samples with different distributions.
 
-    For each level, the event "the value is at most this quantile" has a known probability in every sample.
-    Its number of occurrences over all samples is a sum of binomials. A wrong mean, spread or skewness changes some of
-    these numbers. Bonferroni accounts for the number of events. Values with probability 0 are impossible.
+    For each quantile in ``LEVELS``, the event "the value is at most this quantile" has a known probability in every
+    sample. Its number of occurrences over all samples is a sum of binomials. A wrong mean, spread or skewness changes
+    some of these numbers. Bonferroni accounts for the number of events. Observing a value of probability 0 gives the
+    p-value 0.
     """
     samples = [sample for sample in samples if sample.counts.sum() > 0]
     if not samples:

@@ -1,4 +1,4 @@
-"""Tests for random choices that peers, clusters, rounds or purposes share.
+"""Tests that detect randomness reused across peers, clusters or rounds, or for both flipping and selecting.
 
 A shared seed cannot be seen in a single peer: each of its choices has the right distribution. But two such peers make
 the same choices in every round. So these tests compare peers with peers and rounds with rounds.
@@ -20,12 +20,13 @@ COMPARISONS = 50_000_000
 """Maximum number of comparisons in one search over all pairs, about 0.1 s. Later rounds or peers are left out. This
 loses nothing, because about ten rounds are enough to find two peers that share all choices."""
 
-BLOCKS = 8
+BLOCKS = 8  # parts of a roster in which selections are counted together
 
 
 def repeated_choices(mates: Array, cluster_size: int) -> float:
-    """Tests whether two columns make the same choice more often than 1/s. Returns the p-value of the most similar pair,
-    times the number of pairs.
+    """Tests whether two peers, or two rounds, select the same member more often than by chance (1/s).
+
+    Returns the p-value of the most similar pair of columns, times the number of pairs.
 
     Args:
         mates: Uniform choices among ``cluster_size``, shape (rows, columns); -1 means no choice. Columns are peers and
@@ -55,7 +56,8 @@ def common_events(events: Bools, chance_of_both: float) -> float:
     similar pair, times the number of pairs.
 
     Args:
-        events: Shape (rows, columns). The rows are independent.
+        events: Whether the event, such as a flip, happened in each round (row) to each peer (column). The rows are
+            independent.
         chance_of_both: Probability that the event happens to both columns in one row.
     """
     rows, columns = _affordable(*events.shape)
@@ -69,10 +71,10 @@ def common_events(events: Bools, chance_of_both: float) -> float:
 
 
 def lagged_choices(mates: Array, cluster_size: int, lag: int) -> float:
-    """Tests whether a choice depends on the one that is ``lag`` places before it.
+    """Tests whether the selected member ``mates[i]`` depends on ``mates[i - lag]``.
 
     Differences modulo s of independent uniform choices are independent and uniform too, along each of the ``lag``
-    interleaved chains. So their agreements and their distribution are known exactly.
+    interleaved chains. So the test checks that the differences are uniform, and that 1/s of them are 0.
 
     Args:
         mates: Choices in the order of the peers, shape (n,); -1 means no choice.
@@ -92,8 +94,8 @@ def lagged_choices(mates: Array, cluster_size: int, lag: int) -> float:
 def lagged_events(events: Bools, chance: float, lag: int) -> float:
     """Tests whether ``events[i]`` depends on ``events[i - lag]``. Each should be true with probability ``chance``.
 
-    Each place is in one pair only, so the pairs are independent: in blocks of 2 ``lag`` places, the first half is
-    compared with the second. Another set of pairs starts one lag later.
+    Each entry is in one pair only, so that the pairs are independent: in blocks of 2 ``lag`` entries, the first half is
+    compared with the second. A second test shifts the blocks by ``lag``.
     """
     found = []
     for start in (0, lag):

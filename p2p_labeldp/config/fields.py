@@ -22,8 +22,7 @@ class Rule(Protocol):
         ...
 
     def admits(self, value: Any) -> bool:
-        """Returns whether ``value`` is allowed. Booleans do not count as numbers; NaN and infinities are never
-        allowed."""
+        """Returns whether ``value`` is allowed. Booleans, NaN and infinities do not count as numbers."""
         ...
 
 
@@ -68,7 +67,7 @@ class Real:
 
 @dataclass(frozen=True, slots=True)
 class OneOf:
-    """One of a few words."""
+    """Rule that allows only the strings in ``words``."""
 
     words: tuple[str, ...]
 
@@ -81,7 +80,7 @@ class OneOf:
 
 @dataclass(frozen=True, slots=True)
 class Text:
-    """A text that is not empty."""
+    """Rule that allows any non-empty string."""
 
     def text(self) -> str:
         return "text that is not empty"
@@ -103,7 +102,7 @@ class Id:
 
 @dataclass(frozen=True, slots=True)
 class Texts:
-    """A list of texts that are not empty."""
+    """Rule that allows a list of non-empty strings."""
 
     def text(self) -> str:
         return "a list of texts that are not empty"
@@ -114,7 +113,7 @@ class Texts:
 
 @dataclass(frozen=True, slots=True)
 class Truth:
-    """True or false."""
+    """Rule that allows only true or false."""
 
     def text(self) -> str:
         return "true or false"
@@ -124,13 +123,13 @@ class Truth:
 
 
 def dotted(path: str, name: str) -> str:
-    """Returns ``name`` with ``path`` before it. ``path`` is empty at the top level."""
+    """Returns ``path.name``, or only ``name`` if ``path`` is empty."""
     return f"{path}.{name}" if path else name
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Field:
-    """Allowed content of a field: a rule, or a section."""
+    """Describes a configuration field: either a value that must satisfy ``rule``, or a nested ``section``."""
 
     rule: Rule | None
     section: type[Section] | None

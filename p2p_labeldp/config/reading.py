@@ -145,7 +145,7 @@ def _override(tree: dict[str, Any], override: str) -> None:
 
 
 def _admits(keys: Sequence[str], text: str) -> bool:
-    """Returns whether ``text`` is one of the words that the field accepts."""
+    """Returns whether the field at the path ``keys`` has a fixed list of choices that includes ``text``."""
     section: type[Section] | None = Config
     for key in keys[:-1]:
         field = None if section is None else fields(section).get(key)

@@ -51,7 +51,7 @@ class Signed:
 
 
 def sign(key: SigningKey, kind: str, payload: bytes) -> bytes:
-    """Returns a signed envelope of ``payload``, which is ``OVERHEAD_BYTES`` longer."""
+    """Returns ``payload`` in a signed envelope, which adds ``OVERHEAD_BYTES`` to its length."""
     return b"".join((b"\x01", key.public, key.sign(_prefix(kind) + payload), payload))
 
 

@@ -98,8 +98,8 @@ class VerifiedRequest:
         public: The sender's key, 32 bytes.
         peer_id: The sender's id, derived from the key.
         nonce: 16 bytes, unique among the sender's requests. The caller has to check that.
-        created: Time by the sender's clock, Unix seconds.
-        expires: Time by the sender's clock, Unix seconds.
+        created: Time of signing by the sender's clock, Unix seconds.
+        expires: Time at which the signature expires by the sender's clock, Unix seconds.
         signature: The ``Signature`` field, which the response covers.
     """
 
@@ -190,8 +190,10 @@ def sign_response(
     request_signature: str,
     now: float,
 ) -> dict[str, str]:
-    """Signs the response to the request with the ``Signature`` field ``request_signature``, and returns the fields
-    ``FIELDS``."""
+    """Signs a response and returns its header fields, those in ``FIELDS``.
+
+    The signature covers ``request_signature``, the request's ``Signature`` field, and so fits only that request.
+    """
     fields = _fields(content_type, body, recipient)
     values = (
         str(status),
@@ -236,7 +238,7 @@ def verify_request(
 
     Raises:
         ClockSkew: The signature is valid, but the time is not accepted.
-        AuthenticationFailed: The signature is invalid, or the request does not have exactly this profile.
+        AuthenticationFailed: The signature is invalid, or the request is not signed in the supported format.
     """
     claim, public, signature = _claim(headers)
     params, created, expires, nonce = claim[1], int(claim[2]), int(claim[3]), bytes.fromhex(claim[4])
@@ -274,7 +276,7 @@ def verify_response(
     No clock is needed: the response covers the request's new nonce, so it cannot be older than the request.
 
     Raises:
-        AuthenticationFailed: The signature is invalid, the response does not have exactly this profile, or it has
+        AuthenticationFailed: The signature is invalid, the response is not signed in the supported format, or it has
             another sender, recipient or request.
     """
     claim = _RESPONSE_INPUT.fullmatch(headers.get("signature-input", ""))
@@ -294,7 +296,7 @@ def claimed_sender(headers: Mapping[str, str]) -> bytes:
     """Returns the id of the sender that a request names, without verifying it. A refusal is addressed to this id.
 
     Raises:
-        AuthenticationFailed: The request has no signature in the profile's form.
+        AuthenticationFailed: The request has no signature in the supported format.
     """
     return peer_id(_claim(headers)[1])
 
@@ -341,5 +343,5 @@ def _common(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[
 
 
 def _other_form(headers: Mapping[str, str], field: str) -> AuthenticationFailed:
-    """Returns the error for a field that does not have the form of the profile."""
+    """Returns the error for a signature header that is missing or not in the one supported format."""
     return AuthenticationFailed(f"{field} does not have the form of the profile: {headers.get(field, '')[:400]!r}")

@@ -67,7 +67,7 @@ def verify(public: bytes, signature: bytes, message: bytes) -> None:
     """Checks that ``signature`` is a signature of ``message`` by ``public``.
 
     Raises:
-        AuthenticationFailed: The signature is invalid, or ``public`` is no key.
+        AuthenticationFailed: The signature is invalid, or ``public`` is not a valid key.
     """
     # The Python binding does not check the lengths.
     if len(public) != PUBLIC_BYTES or len(signature) != SIGNATURE_BYTES:

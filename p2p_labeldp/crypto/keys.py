@@ -17,7 +17,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 class KeyRing(Protocol):
-    """Keys of one peer. Each method raises the errors of the function that it names."""
+    """Interface to one peer's keys. Each method raises the same errors as the function named in its docstring."""
 
     @property
     def peer_id(self) -> bytes:

@@ -18,9 +18,9 @@ class NonceCache:
     """Nonces of recent requests to one peer.
 
     A request is accepted from ``created - skew`` to ``expires + skew`` by this computer's clock. Each nonce is
-    therefore kept for the validity plus 2 skew after it arrived, and never shorter: a full cache refuses new requests
-    instead of forgetting old ones. Nonces are stored oldest first, so the search for expired nonces stops at the first
-    unexpired nonce. If the clock is set back, some nonces are kept longer.
+    therefore kept for ``VALIDITY_SECONDS`` plus twice the skew after it arrived, and never shorter: a full cache
+    refuses new requests instead of forgetting old ones. Nonces are stored oldest first, so the search for expired
+    nonces stops at the first unexpired nonce. If the clock is set back, some nonces are kept longer.
 
     A restart empties the cache, and a replay is not detected after the clock was set back. Actions that must never
     happen twice are therefore also recorded in the peer's ledger.
@@ -42,7 +42,7 @@ class NonceCache:
         return len(self._seen)
 
     def accept(self, public: bytes, nonce: bytes, *, now: float) -> None:
-        """Records the nonce.
+        """Records a request's nonce, or rejects the request as a replay.
 
         Args:
             public: Key of the request's sender. Verify the request first; otherwise anyone could fill the cache.

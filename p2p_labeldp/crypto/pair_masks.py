@@ -1,6 +1,6 @@
 """Secrets that two members share, and what derives from them: masks, and a private channel through the learner.
 
-Each pair of members shares a *pair mask*, which one adds and the other subtracts, so that it is not in the sum. Each
+Each pair of members shares a *pair mask*, which one adds and the other subtracts, so that it cancels in the sum. Each
 member also adds an *own mask*, which the learner learns only for members that are summed.
 
 A pair's secret is that of X25519 (RFC 7748). Masks, keys and tags are SHAKE-256 (FIPS 202) of a secret of 32 bytes and
@@ -28,7 +28,7 @@ Vector = npt.NDArray[np.uint32]
 
 
 class PairKey:
-    """Private key with which a member shares a secret with each other member.
+    """X25519 private key with which a member agrees on a shared secret with each other member.
 
     Args:
         secret: 32 uniformly random bytes.
@@ -49,7 +49,7 @@ class PairKey:
         """Returns the secret that only this member and the owner of ``public`` know.
 
         Raises:
-            MalformedMessage: ``public`` is no X25519 key, or is one of the few keys that share no secret.
+            MalformedMessage: ``public`` is not an X25519 key, or has low order and so gives an all-zero secret.
         """
         try:
             return self._private.exchange(X25519PublicKey.from_public_bytes(public))
@@ -58,7 +58,7 @@ class PairKey:
 
 
 def mask(secret: bytes, *, info: bytes, length: int) -> Vector:
-    """Returns the mask of a secret: ``length`` uniform 32-bit numbers."""
+    """Expands ``secret`` and ``info`` into a mask of ``length`` pseudorandom 32-bit numbers."""
     return np.frombuffer(_derive(secret, info, NUMBER_BYTES * length), dtype="<u4")
 
 

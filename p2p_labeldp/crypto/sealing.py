@@ -71,7 +71,7 @@ def seal(public: bytes, plaintext: bytes, *, info: bytes) -> bytes:
     results.
 
     Raises:
-        MalformedMessage: ``public`` is no X25519 key, or is one of the few keys of low order, which share no secret.
+        MalformedMessage: ``public`` is not an X25519 key, or has low order and so gives an all-zero secret.
     """
     try:
         return _SUITE.encrypt(plaintext, _parsed(public), info)

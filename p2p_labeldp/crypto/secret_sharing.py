@@ -30,13 +30,13 @@ def split(secret: bytes, *, holders: int, threshold: int, randomness: bytes) -> 
     """Returns the share of each holder, at the positions 1 to ``holders``.
 
     Args:
-        secret: 32 bytes.
-        holders: Number of shares, below the prime.
-        threshold: Number of shares that give the secret.
+        secret: The 32 bytes to share.
+        holders: Number of shares, below ``PRIME``.
+        threshold: Number of shares that are needed to reconstruct the secret.
         randomness: 32 secret bytes, used for nothing else. The same ones give the same shares.
 
     Raises:
-        ConfigurationError: The secret has another length, or the threshold is below 1 or above ``holders``.
+        ConfigurationError: The secret is not 32 bytes long, or the threshold is below 1 or above ``holders``.
     """
     if len(secret) != SECRET_BYTES:
         raise ConfigurationError(f"{len(secret)} bytes given; {SECRET_BYTES} are needed", field="secret")
@@ -61,7 +61,7 @@ def join(shares: Mapping[int, bytes]) -> bytes:
     """Reconstructs the secret. ``shares`` maps positions to shares, and needs at least ``threshold`` entries.
 
     Raises:
-        MalformedMessage: The shares are not of one secret of 32 bytes.
+        MalformedMessage: The shares combine to a number that does not fit into 32 bytes.
     """
     values = np.frombuffer(b"".join(shares.values()), dtype="<u2").reshape(len(shares), DIGITS)
     digits = (_weights(tuple(shares)) @ values % PRIME).tolist()
@@ -90,7 +90,7 @@ def _powers(holders: int, count: int) -> Numbers:
 
 @lru_cache(maxsize=KEPT_WEIGHTS)
 def _weights(positions: tuple[int, ...]) -> Numbers:
-    """Returns the factor of each share (Lagrange interpolation at 0)."""
+    """Returns the Lagrange coefficients at 0, by which the shares at ``positions`` combine to the secret."""
     weights = []
     for x in positions:
         above = below = 1

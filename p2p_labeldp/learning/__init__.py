@@ -1,4 +1,4 @@
-"""Trains models on reported labels, and the central baselines.
+"""Trains models on reported labels, and baseline models for which a trusted curator sees the true labels.
 
 - ``erm``: any scikit-learn classifier on reported labels
 - ``corrected_loss``: loss that corrects for redrawn labels, and its minimiser

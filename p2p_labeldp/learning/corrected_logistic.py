@@ -1,5 +1,4 @@
-"""Scikit-learn classifier that uses the corrected loss. Importing it imports scikit-learn, which takes about a
-second."""
+"""Classifier whose loss corrects for label noise. Importing it imports scikit-learn, which takes about a second."""
 
 from __future__ import annotations
 
@@ -35,9 +34,9 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         max_iter: After this many iterations the fit stops with a ``ConvergenceWarning``.
 
     Attributes:
-        classes_: Shape (K,).
-        coef_: Shape (K, d).
-        intercept_: Shape (K,); zeros if there is no intercept.
+        classes_: The K class labels.
+        coef_: Weight of each feature for each class, shape (K, d).
+        intercept_: Intercept of each class, shape (K,); zeros if there is no intercept.
         n_iter_: Number of iterations.
     """
 
@@ -69,8 +68,9 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         Args:
             X: Features, shape (n, d).
             y: Noisy labels, shape (n,).
-            distributions: q of each row, shape (n, K), or of all rows, shape (K,).
-            correction: beta, at least 0 and below 1.
+            distributions: Distribution from which labels were redrawn: one per row, shape (n, K), or one for all rows,
+                shape (K,).
+            correction: Strength of the correction in [0, 1): 0 for none, the redraw probability for an unbiased loss.
 
         Raises:
             ValueError: scikit-learn refuses the data, or a label is not one of the classes.

@@ -39,13 +39,14 @@ TOLERANCE = 1e-6
 def soft_targets(
     labels: Labels, *, num_classes: int, distributions: npt.NDArray[np.float64] | None = None, correction: float = 0.0
 ) -> npt.NDArray[np.float64]:
-    """Returns the soft targets t of all rows, shape (n, K).
+    """Returns targets whose cross-entropy corrects for label noise, shape (n, K). Entries can be negative.
 
     Args:
         labels: Noisy labels, shape (n,), 0 to K - 1.
-        num_classes: K of the label space, even if some classes have no label.
-        distributions: q of each row, shape (n, K), or of all rows, shape (K,). Optional if ``correction`` is 0.
-        correction: beta, at least 0 and below 1.
+        num_classes: Number of classes, K, including classes that do not occur in ``labels``.
+        distributions: Distribution from which labels were redrawn: one per row, shape (n, K), or one for all rows,
+            shape (K,). Optional if ``correction`` is 0.
+        correction: Strength of the correction in [0, 1): 0 for none, the redraw probability for an unbiased loss.
 
     Raises:
         ConfigurationError: Shapes or labels do not fit, or the correction is out of range.
@@ -72,8 +73,8 @@ class SoftLoss:
     """Mean soft cross-entropy plus l2/2 (|W|^2 + |b|^2), as a function of flattened weights.
 
     Args:
-        features: Shape (n, d), float64 or float32. Products use the same precision.
-        targets: Shape (n, K), rows summing to 1.
+        features: Feature matrix, shape (n, d), float64 or float32. Products use the same precision.
+        targets: Target weight of each class, shape (n, K), rows summing to 1.
         l2: Weight of the penalty, above 0.
         intercept: Whether there is an intercept b.
     """
@@ -109,7 +110,7 @@ class SoftLoss:
 
 
 def scores(features: Reals, weights: npt.NDArray[np.float64], intercept: bool) -> npt.NDArray[np.float64]:
-    """Returns z = W x + b for each row, shape (n, K)."""
+    """Returns the logits W x + b of each row, shape (n, K). With ``intercept``, b is the last column of weights."""
     width = features.shape[1]
     product = (features @ weights[:, :width].T.astype(features.dtype, copy=False)).astype(np.float64, copy=False)
     return product + weights[:, width] if intercept else product
@@ -120,10 +121,10 @@ class Minimum:
     """Result of a minimisation.
 
     Args:
-        weights: In the shape of the loss.
+        weights: Weights at the minimum, in the shape ``SoftLoss.shape``.
         value: Value of the loss.
         iterations: Number of iterations.
-        converged: Whether the gradient fell below the tolerance.
+        converged: Whether the gradient fell below the tolerance, or rounding kept the loss from falling further.
     """
 
     weights: npt.NDArray[np.float64]

@@ -36,7 +36,7 @@ class DPSGD:
         clip: Norm to which each example's gradient is clipped, above 0.
         sampling_probability: Probability that an example is in a batch, above 0 and at most 1.
         steps: Number of steps, T.
-        learning_rate: Factor of the gradient of the mean loss, above 0.
+        learning_rate: Step size for the gradient of the mean loss, above 0.
         l2: Weight of the penalty l2/2 |W|^2, at least 0.
     """
 
@@ -57,9 +57,9 @@ class DPSGD:
         """Trains the model, starting from weights of 0.
 
         Args:
-            features: Shape (n, d).
+            features: Feature matrix, shape (n, d).
             labels: True labels, shape (n,), 0 to K - 1.
-            num_classes: K of the label space, even if some classes have no label.
+            num_classes: Number of classes, K, including classes that do not occur in ``labels``.
             rng: Draws batches and noise. A seeded generator gives no privacy.
 
         Returns:
@@ -78,11 +78,12 @@ class DPSGD:
         return np.asarray(weights)
 
     def _grid(self, examples: int, dimension: int) -> NoiseGrid:
-        """Grid of the noisy sums, with slightly more noise than ``noise_multiplier`` times ``clip``.
+        """Returns the ``NoiseGrid`` for gradient sums, with a little more noise than ``noise_multiplier * clip``.
 
-        One example more changes the exact sum by at most ``clip``. Rounding to the grid adds up to a step on each
-        coordinate. Adding up n gradients in doubles errs by at most n^2 2^-53 times ``clip`` in each of the two sums,
-        and the same gradient computed in another batch may differ by 2^-40 of its length. The noise covers all three.
+        One more example changes the exact sum by at most ``clip``. The extra noise covers three rounding errors.
+        Rounding to the grid moves each coordinate by up to one step. A sum of n gradients in doubles is off by at most
+        n^2 2^-53 ``clip``, on each of two neighbouring data sets. And the same gradient, computed in another batch, can
+        differ by 2^-40 of its length.
         """
         errors = examples * (examples * 2.0**-52 + 2.0**-40)
         sensitivity = self.clip * (1 + errors)
@@ -127,7 +128,7 @@ def check_positive(**values: float) -> None:
 
 
 def check_examples(features: Features, labels: Labels, num_classes: int) -> None:
-    """Raises ``ConfigurationError`` if shapes or labels do not fit."""
+    """Raises ``ConfigurationError`` unless there are rows, each with one label from 0 to ``num_classes`` - 1."""
     if features.ndim != 2 or labels.shape != features.shape[:1] or not len(labels):
         raise ConfigurationError(
             f"shapes {features.shape} and {labels.shape} given; (n, d) and (n,) with n >= 1 are needed", field="labels"

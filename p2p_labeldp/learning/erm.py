@@ -43,10 +43,10 @@ def fit(
 
     Args:
         model_name: A key of ``MODELS``.
-        features: Shape (n, d), finite.
-        labels: Shape (n,), indices into ``label_space``.
+        features: Feature matrix, shape (n, d), finite.
+        labels: Reported labels as indices into ``label_space``, shape (n,).
         label_space: The public classes.
-        seed: Seed of the run; training uses number 2 of the DATA stream.
+        seed: Seed of the run. The classifier's ``random_state`` derives from it (``Stream.DATA``, number 2).
 
     Returns:
         A fitted scikit-learn pipeline. ``predict`` takes unscaled rows, as given here.
@@ -75,7 +75,7 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
     """Fits standard scaling and the corrected logistic regression, with the same penalty as in ``MODELS``.
 
     Args:
-        features: Shape (n, d), finite.
+        features: Feature matrix, shape (n, d), finite.
         targets: Soft targets, shape (n, K), rows summing to 1; see ``corrected_loss``.
 
     Returns:

@@ -4,7 +4,7 @@ The loss is (sum_i logsumexp(W x_i) - <W, S>)/n + (l2/2) |W|^2. It equals the lo
 Noise can make it unbounded below without the penalty, as separable data do.
 
 The penalty is chosen without labels. With Z drawn like the noise, S + Z and S - Z have independent noise. So a model is
-fitted to one of them and measured at the other.
+fitted to one of them and validated on the other.
 """
 
 from __future__ import annotations
@@ -27,7 +27,8 @@ def fit(features: Reals, sums: Reals, *, deviation: float, rng: np.random.Genera
 
     Args:
         features: Rows of about norm 1 with a constant column, shape (n, d).
-        sums: Shape (K, d); or (1, d), the second of two classes.
+        sums: Noisy sum of the rows of each class, shape (K, d). With two classes, the sum of class 1 is enough,
+            shape (1, d).
         deviation: Standard deviation of the noise of each sum.
         rng: Draws the extra noise that is used to choose the L2 penalty. This noise need not be secret.
     """

@@ -35,10 +35,10 @@ class ProjectedSGD:
 
     Args:
         noise_scale: sigma, standard deviation of the noise on each coordinate of the mean gradient, at least 0.
-        learning_rate: eta, above 0 and at most 4/R^2.
-        radius: Radius of the ball, above 0.
-        feature_bound: R, largest length of a row with its constant 1, above 0.
-        batch_size: b, examples in a step, at least 1. Examples that fill no batch are not used.
+        learning_rate: Step size, above 0 and at most 4 / ``feature_bound``^2.
+        radius: Radius of the ball onto which the weights are projected, above 0.
+        feature_bound: Norm R to which longer rows are scaled, after a 1 is appended for the intercept; above 0.
+        batch_size: Number b of examples in a step, at least 1. An incomplete last batch is dropped.
         noise_only_steps: Steps without a gradient at the end, at least 0.
     """
 
@@ -56,11 +56,11 @@ class ProjectedSGD:
         check_number(self.learning_rate, "learning_rate", above=0, most=4 / self.feature_bound**2)
 
     def label_sensitivity(self) -> float:
-        """Returns the sensitivity of the mean gradient to one label: sqrt2 R/b."""
+        """Returns the largest L2 change of a batch's mean gradient if one label changes."""
         return math.sqrt(2) * self.feature_bound / self.batch_size
 
     def example_sensitivity(self) -> float:
-        """Returns the sensitivity of the mean gradient to one example: 2 sqrt2 R/b."""
+        """Returns the largest L2 change of a batch's mean gradient if one whole example is replaced."""
         return 2 * self.label_sensitivity()
 
     def steps(self, rows: int) -> int:
@@ -90,10 +90,10 @@ class ProjectedSGD:
         return weights
 
     def _noise(self, steps: int, dimension: int) -> float:
-        """Standard deviation of the noise on the weights in each step.
+        """Returns the standard deviation of each step's noise on the weights, enlarged to cover the final rounding.
 
-        In the last step the weights are rounded to a grid. An example that T noisy steps hide has a sensitivity of
-        Delta/sqrt(T) in units of one step's noise, to which the rounding adds sqrt(dimension) grid steps.
+        The last step rounds the weights to a grid, which adds sqrt(dimension) grid steps to the sensitivity. This
+        matters most for the first example, whose effective sensitivity is only ``label_sensitivity`` / sqrt(steps).
         """
         hidden = self.label_sensitivity() / math.sqrt(max(1, steps))
         rounded = enlarged(self.noise_scale, sensitivity=hidden, rounding=math.sqrt(dimension))

@@ -44,15 +44,18 @@ NOISE_SHARE = 0.5
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClusterRR:
-    """Parameters of the mechanism; create it with ``calibrated`` or directly.
+    """Mechanism in which a trusted curator redraws labels from the noisy label distribution of their cluster.
+
+    Use ``calibrated`` to derive the parameters from an epsilon.
 
     Args:
-        num_classes: K, 2 to 256.
-        noise_scale: sigma, in counts; a ``Fraction``.
-        floor: tau, above 0 (0 only if lambda = 1) and at most 1/K. It must not be computed from the labels, because it
-            would reveal something about them. The paper sets it to about the heterogeneity of the clusters.
-        redraw_probability: lambda, above 0 and at most 1.
-        correction: beta, at least 0, at most lambda and below 1.
+        num_classes: Number of classes, K, from 2 to 256.
+        noise_scale: Scale sigma of the discrete Laplace noise on the class counts; a ``Fraction``.
+        floor: Smallest probability tau of a class in a redraw: above 0 (or 0 if all labels are redrawn) and at most
+            1/K. It must not be computed from the labels, because it would reveal something about them. The paper sets
+            it to about the heterogeneity of the clusters.
+        redraw_probability: Probability lambda that a label is replaced by a random draw, above 0 and at most 1.
+        correction: Strength beta with which the learner's loss corrects for redrawing: 0 to lambda, and below 1.
         single_count: Whether only one count gets noise; possible for K = 2.
 
     Raises:
@@ -100,16 +103,18 @@ class ClusterRR:
         noise_share: float = NOISE_SHARE,
         correction: float = 0.0,
     ) -> ClusterRR:
-        """Returns the mechanism for a given epsilon: sigma = 2/e1, lambda = 1/(1 + (e^e2 - 1) tau).
+        """Returns the mechanism that splits ``epsilon`` into e1 for the noisy counts and e2 for redrawing labels.
 
-        For K = 2 only one count gets noise, with sigma = 1/e1: the same e1 with less noise.
+        The noise scale is 2/e1, or 1/e1 with two classes, where only one count needs noise. The redraw probability is
+        1/(1 + (e^e2 - 1) floor).
 
         Args:
             num_classes: Number of classes, K.
-            epsilon: e1 + e2, 1e-6 to 700.
-            floor: tau, 0 to 1/K; at 0 every label is redrawn and e2 is not spent.
-            noise_share: e1/epsilon, above 0 and below 1.
-            correction: beta.
+            epsilon: Total epsilon, 1e-6 to 700.
+            floor: Smallest probability of a class in a redraw, 0 to 1/K. At 0 every label is redrawn and e2 is not
+                spent.
+            noise_share: Share of ``epsilon`` that is spent on the counts, above 0 and below 1.
+            correction: Strength with which the learner's loss corrects for redrawing; 0 for no correction.
         """
         target = just_below(check_level(epsilon))
         check_number(noise_share, "noise_share", above=0, below=1)
@@ -137,8 +142,7 @@ class ClusterRR:
 
     @property
     def epsilon(self) -> float:
-        """Upper bound on epsilon at delta = 0, against an adversary that sees the release and knows all other
-        labels."""
+        """Upper bound on epsilon at delta = 0, even if the adversary knows all other labels."""
         return self.epsilon_noise + self.epsilon_redraw
 
     @property
@@ -151,7 +155,7 @@ class ClusterRR:
 
         Args:
             counts: True number of members in each class, length K.
-            rng: See ``release``.
+            rng: Source of the noise. A seeded generator gives no privacy.
         """
         size = int(sum(counts))
         if self.single_count:
@@ -174,7 +178,7 @@ class ClusterRR:
         return Released(labels=noisy, distributions=distributions, correction=self.correction)
 
     def summary(self) -> dict[str, Any]:
-        """Returns the values that ``account cluster-rr`` prints."""
+        """Returns the guarantee and the parameters, which the command ``account cluster-rr`` prints."""
         return {
             "epsilon": self.epsilon,
             "delta": 0.0,

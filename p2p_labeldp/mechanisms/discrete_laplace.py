@@ -4,11 +4,11 @@ Definition. P(k) = (1 - a)/(1 + a) a^|k| on the integers, with a = e^(-1/scale).
 probability of any outcome differs by a factor of at most e^(1/scale), and some outcomes reach this factor.
 
 Laplace noise in floating point has gaps and clusters in its last bits, which reveal the count it was added to (Mironov,
-CCS 2012). Here the scale is a rational number, and every random decision compares integers. An event of probability
-e^-x comes from events of probability x/1, x/2, ...: it occurs if the first that fails has an odd number. A geometric
-variable is a uniform remainder, accepted with such an event, plus a number of events of probability e^-1. The value 0
-would count twice with its sign, so a negative 0 is drawn again. Source: Canonne, Kamath, Steinke, "The discrete
-Gaussian for differential privacy" (arXiv 2004.00010), section 5.
+CCS 2012). Here the scale is a rational number, and every random decision compares integers. The magnitude is geometric,
+and is built from Bernoulli(e^-x) trials (``_bernoulli_exp``). In units of the scale, its fractional part x is drawn
+uniformly and accepted with probability e^-x. Its integer part counts the consecutive successes of Bernoulli(1/e). A
+random sign would make 0 twice as likely as it should be, so a negative 0 is drawn again. Source: Canonne, Kamath,
+Steinke, "The discrete Gaussian for differential privacy" (arXiv 2004.00010), section 5.
 """
 
 from __future__ import annotations
@@ -35,14 +35,13 @@ def check_scale(scale: Fraction) -> Fraction:
 
 
 def scale_up(scale: float) -> Fraction:
-    """Returns the smallest multiple of 2^-40 that is at least ``scale``, so that the noise is never less than
-    calculated."""
+    """Rounds ``scale`` up to a multiple of 2^-40, so that the noise is never less than calculated."""
     check_number(scale, "noise_scale", above=0, most=MAX_SCALE)
     return Fraction(math.ceil(Fraction(scale) * RESOLUTION), RESOLUTION)
 
 
 def draw(scale: Fraction, rng: random.Random) -> int:
-    """Draws one value.
+    """Draws an integer k with probability proportional to exp(-|k| / scale).
 
     Args:
         scale: Scale of the noise, in counts.
@@ -77,7 +76,7 @@ def variance(scale: Fraction) -> float:
 def _bernoulli_exp(numerator: int, denominator: int, rng: random.Random) -> bool:
     """Returns True with probability e^-x, x = numerator/denominator <= 1.
 
-    Events of probability x/1, x/2, ... are drawn until one fails. The result is True if its number is odd.
+    It runs trials k = 1, 2, ... with success probability x/k, and returns whether the first failure has an odd k.
     """
     k = 1
     while rng.randrange(denominator * k) < numerator:

@@ -1,7 +1,7 @@
 """Interfaces of label mechanisms.
 
 A ``LabelMechanism`` gets the labels of all clusters at once. If ``needs_curator`` is true, a curator must be trusted
-with them. Otherwise each label is randomized alone, and a peer could do it itself.
+with them. Otherwise the peers could run the mechanism themselves.
 
 Random numbers come from a ``random.Random``: ``random.SystemRandom()`` in a deployment, ``randomness.curator(seed)`` in
 a seeded run, whose labels have no privacy.
@@ -46,11 +46,11 @@ class Released:
 
     Args:
         labels: Noisy labels, shape (n,), int64, in the order of the true ones.
-        distributions: q of each cluster, from which labels were redrawn, shape (C, K), rows summing to 1. None if
-            labels were not replaced by draws from one distribution.
-        correction: beta of the loss that corrects for redrawn labels, at least 0 and below 1; 0 is the ordinary loss.
-        counts: Noisy number of members of each class in each cluster, shape (C, K), if the mechanism releases nothing
-            else about labels. ``distributions`` are then the best targets for training.
+        distributions: Each cluster's distribution from which labels were redrawn, shape (clusters, classes), rows
+            summing to 1. None if labels were not replaced by draws from one distribution.
+        correction: Strength with which the training loss should correct for redrawn labels, in [0, 1); 0 for none.
+        counts: Noisy number of members of each class in each cluster, in the same shape, if the mechanism releases
+            nothing else about labels. ``distributions`` are then the best targets for training.
     """
 
     labels: npt.NDArray[np.int64]
@@ -85,7 +85,7 @@ class LabelMechanism(Protocol):
             labels: True labels, shape (n,), 0 to K - 1.
             clusters: Public cluster of each label, shape (n,), 0 to count - 1.
             count: C, number of clusters, including empty ones.
-            rng: Source of randomness; see the module's text.
+            rng: Source of randomness: ``random.SystemRandom()`` in a deployment. A seeded one gives no privacy.
 
         Raises:
             ConfigurationError: Shapes, labels or cluster numbers do not fit.
@@ -93,7 +93,7 @@ class LabelMechanism(Protocol):
         ...
 
     def summary(self) -> dict[str, Any]:
-        """Returns the values that ``account`` prints."""
+        """Returns the guarantee and the parameters, which the command ``account`` prints."""
         ...
 
 

@@ -30,7 +30,7 @@ def check_epsilon(epsilon: float) -> float:
 
 
 def just_below(epsilon: float) -> float:
-    """Returns an epsilon for calibration that leaves room for rounding errors, which are below 1e-14 (1 + epsilon)."""
+    """Returns ``epsilon`` minus a margin for the rounding errors of calibration, which are below 1e-14 (1 + eps)."""
     return epsilon - 2e-14 * (1.0 + epsilon)
 
 

@@ -3,11 +3,11 @@
 Each member adds a share of the noise to its own label (``noise_shares``). Members add up their values under masks, so
 that only the sums become known. Epsilon holds at delta = 0 against the learner with up to ``colluding_share`` of the
 members, and without a trusted party. A changed label changes two counts by one, each at a cost of 1/scale. With two
-classes only the second class is counted; the first is the rest of the public size.
+classes only the second class is counted; the first count is the cluster's public size minus the second.
 
 A *group* is a set of members whose noise shares are added up. Without ``one_group`` each cluster is a group. With it,
 all clusters are one, and each member adds a share to the counts of all clusters. Malicious peers choose their cluster
-by stating features, so together they could be nearly all others of a small cluster. In one group they remain a small
+by stating features, so together they could nearly fill a small cluster. In one group they remain a small
 share.
 
 ``release`` computes the sums directly, because the masks do not change them. ``protocol.summing`` has the protocol.
@@ -71,17 +71,17 @@ class Group:
 
     @property
     def minimum(self) -> int:
-        """m = ceil((1 - loss) s): smallest number of summed members."""
+        """Smallest number of members that a sum must include: ceil((1 - tolerated_loss) size)."""
         return math.ceil((1 - _exact(self.tolerated_loss)) * self.size)
 
     @property
     def colluders(self) -> int:
-        """c: largest number of malicious members."""
+        """Largest number of malicious members that the noise allows for: ceil(colluding_share * size)."""
         return math.ceil(_exact(self.colluding_share) * self.size)
 
     @property
     def honest(self) -> int:
-        """Minimum number of honest members in a sum, h = m - c. Their shares alone must give enough noise."""
+        """Smallest number of honest members in a sum. Their noise shares alone must give enough noise."""
         return self.minimum - self.colluders
 
     @property
@@ -90,7 +90,7 @@ class Group:
         return (self.size + self.colluders) // 2 + 1
 
     def for_peers(self) -> Group:
-        """Returns this group if real peers can add up its values.
+        """Checks that the network protocol for masked sums can run with this group, and returns the group.
 
         Raises:
             ConfigurationError: The group is too large, or the members that are certain to be summed are fewer than the
@@ -116,11 +116,11 @@ class MaskedCounts:
     """Mechanism that releases noisy class counts for each cluster, without a curator.
 
     Args:
-        num_classes: K, 2 to 256.
-        noise_scale: Scale of the noise of h shares, in counts.
-        tolerated_loss: See ``Group``.
-        colluding_share: See ``Group``.
-        one_group: Whether all clusters are one group; None decides by the number of peers.
+        num_classes: Number of classes, K, from 2 to 256.
+        noise_scale: Scale of the discrete Laplace noise that the shares of ``Group.honest`` members add up to.
+        tolerated_loss: Share of a group's members that may be missing from the sum.
+        colluding_share: Share of a group's members that may be malicious and work with the learner.
+        one_group: Whether all peers compute one masked sum, instead of one per cluster. None: up to 512 peers do.
     """
 
     num_classes: int
@@ -134,7 +134,7 @@ class MaskedCounts:
         if discrete_laplace.check_scale(self.noise_scale) > MAX_SCALE:
             least = self.changed_counts / MAX_SCALE
             raise ConfigurationError(f"{self.epsilon:.3g} given; more than {least:g} is possible", field="epsilon")
-        Group(1 << 20, self.tolerated_loss, self.colluding_share)
+        Group(1 << 20, self.tolerated_loss, self.colluding_share)  # checks the two shares
 
     @classmethod
     def calibrated(
@@ -177,7 +177,7 @@ class MaskedCounts:
         return False
 
     def is_one_group(self, peers: int) -> bool:
-        """Whether this number of peers forms one group over all clusters."""
+        """Returns whether this many peers compute one masked sum together, instead of one per cluster."""
         return peers <= MAX_GROUP if self.one_group is None else self.one_group
 
     def group(self, size: int) -> Group:
@@ -206,11 +206,11 @@ class MaskedCounts:
         """Releases noisy class counts, and for each member a label drawn from the noisy counts of its cluster.
 
         Args:
-            labels: See ``LabelMechanism``.
-            clusters: See ``LabelMechanism``.
-            count: See ``LabelMechanism``.
-            rng: Seeds the noise if there are no ``words``, unless it is the operating system's generator.
-            words: Randomness of the noise, the same on all engines.
+            labels: True labels, shape (n,).
+            clusters: Public cluster of each label, shape (n,), 0 to count - 1.
+            count: Number of clusters, including empty ones.
+            rng: Seeds the noise if ``words`` is None. A ``SystemRandom`` gives unseeded noise instead.
+            words: Source of random integers for the noise, with which all engines draw the same noise.
         """
         every = list(members_of(labels, clusters, num_classes=self.num_classes, count=count))
         sizes = np.array([len(members) for members in every], dtype=np.int64)
@@ -244,9 +244,10 @@ class MaskedCounts:
         return np.column_stack([sizes - rows[:, 0], rows]) if self.num_classes == 2 else rows
 
     def is_plausible(self, counts: npt.NDArray[np.int64], sizes: npt.NDArray[np.int64], group: Group) -> bool:
-        """Whether labels and noise can explain these counts. If not, a member has added something else.
+        """Returns whether true labels plus honest noise can explain ``counts``. If not, a member falsified its input.
 
-        A Polya variable of shape rho exceeds b with probability at most 2^rho e^(-b / 2 scale), by Chernoff's bound.
+        The noise is a difference of two Polya variables. By Chernoff's bound, such a variable of shape rho exceeds b
+        with probability at most 2^rho e^(-b / (2 scale)).
         """
 
         def reach(numbers: int) -> float:
@@ -311,10 +312,10 @@ def drawn_labels(counts: Sequence[int], *, size: int, cluster: int) -> list[int]
 
 
 def nearest_distributions(counts: npt.NDArray[np.int64], sizes: npt.NDArray[np.int64]) -> npt.NDArray[np.float64]:
-    """Returns the share of each class in each cluster, shape (C, K).
+    """Converts noisy counts to a class distribution for each cluster, shape (clusters, classes).
 
-    The counts are replaced by the nearest ones without a negative entry that add up to the public size. An empty
-    cluster gets equal shares.
+    Each row is projected onto the non-negative vectors that sum to the cluster's public size, and divided by that size.
+    An empty cluster counts as size 1.
     """
     size = np.maximum(sizes, 1)[:, None]
     ordered = -np.sort(-counts, axis=1)

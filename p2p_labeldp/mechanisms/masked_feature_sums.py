@@ -4,8 +4,8 @@ Each member turns its standardised features x into integers, g = trunc(1024 x/|x
 It puts g into the row of its label, adds a share of discrete Gaussian noise to every number, and all members add up
 their values under masks. The loss of logistic regression depends on the labels through this sum only.
 
-A changed label moves g from one row to another. With two classes only the second row is summed: the first is the rest
-of the public sum of all g. ``accounting.gaussian_shares`` has the guarantee.
+A changed label moves g from one row to another. With two classes only the second row is summed: the first row is the
+public sum of all g minus the second. ``accounting.gaussian_shares`` has the guarantee.
 """
 
 from __future__ import annotations
@@ -48,10 +48,10 @@ class MaskedFeatureSums:
 
     Args:
         num_classes: Number of classes, K.
-        group: All peers.
+        group: Number of peers, and how many may be missing or malicious. All peers take part in one sum.
         share_variance: Variance parameter v of each member's noise.
-        epsilon: Epsilon that the noise of h honest members guarantees.
-        delta: Delta of this epsilon.
+        epsilon: Epsilon that the noise shares of ``group.honest`` members guarantee.
+        delta: Delta at which ``epsilon`` holds.
 
     Raises:
         ConfigurationError: The sum would not fit into 32 bits.
@@ -67,7 +67,7 @@ class MaskedFeatureSums:
         check_gaussian_sum(members=self.group.size, largest=GRID, variance=self.share_variance)
 
     def numbers(self, features: int) -> int:
-        """Returns N, the length of a member's vector.
+        """Returns the length of the vector that each member adds to the sum, for this number of features.
 
         Raises:
             ConfigurationError: The length exceeds ``MAX_NUMBERS``.

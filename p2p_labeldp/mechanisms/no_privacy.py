@@ -18,7 +18,7 @@ class NoPrivacy:
     """Mechanism without privacy.
 
     Args:
-        num_classes: K, 2 to 256.
+        num_classes: Number of classes, K, from 2 to 256.
     """
 
     num_classes: int

@@ -49,7 +49,7 @@ class NoiseGrid:
         """Rounds values to the grid, towards zero.
 
         Returns:
-            Multiples of the step, none larger in size than its value.
+            Each value as a whole number of grid steps. Rounding never increases an absolute value.
 
         Raises:
             ConfigurationError: A value is NaN, infinite, or 2^62 steps or more.
@@ -68,7 +68,7 @@ class NoiseGrid:
         """Adds noise to integers, and converts the result to real numbers.
 
         Args:
-            total: Multiples of the step, any shape, below 2^62 in size.
+            total: Values in grid steps, as from ``to_grid``; any shape, below 2^62 in absolute value.
             rng: Source of the noise. A deployment needs one that is keyed by a secret (``keyed_stream``).
         """
         noise = standard().draw(total.size, lambda count: keyed_stream.random_words(rng, count))

@@ -9,9 +9,9 @@ share's). More shares only add independent noise. The guarantee with fewer share
 
 For sums of features and of updates, a share is a discrete Gaussian (``accounting.gaussian_shares``).
 
-Values are drawn from uniform words without floating point. ``thresholds`` has T_k = floor(2^64 P(value <= k)), and the
-value of a word w is the smallest k with w < T_k. If w equals a threshold, the word does not decide, and a further word
-extends it. So the distribution is exact, and delta is 0, if the words are uniform.
+Values are drawn from uniform 64-bit integers (*words*) without floating point. ``thresholds`` has T_k = floor(2^64
+P(value <= k)), and the value of a word w is the smallest k with w < T_k. If w equals a threshold, the word does not
+decide, and a further word extends it. So the distribution is exact, and delta is 0, if the words are uniform.
 """
 
 from __future__ import annotations
@@ -34,8 +34,8 @@ from p2p_labeldp.randomness import ShareWords
 WORD_BITS = 64
 WORDS_AT_ONCE = 1 << 22
 DIGITS = 60
-"""Decimal digits for a table: the error of a threshold is below 10^-28."""
-DIGITS_A_WORD = 20
+"""Decimal digits with which cumulative probabilities are computed. A threshold is then off by less than 10^-28."""
+DIGITS_A_WORD = 20  # extra decimal digits for each further 64-bit word
 MAX_SCALE = 10_000
 """Largest noise scale. Its table has some 350,000 thresholds."""
 
@@ -46,7 +46,7 @@ class ExactDistribution(ABC):
     """A distribution on 0, 1, 2, ... that is sampled exactly from uniformly random integers, called words.
 
     Args:
-        bits: Length of a word. Short words let tests reach every branch.
+        bits: Number of bits in each random integer. Short words let tests reach every branch.
     """
 
     def __init__(self, bits: int) -> None:
@@ -63,11 +63,12 @@ class ExactDistribution(ABC):
         """Converts each random integer in ``words`` to a sample of the distribution, in the shape of ``words``.
 
         Args:
-            words: Uniform words.
-            further: Returns more uniform words for the word at this flat index. This is hardly ever necessary.
+            words: Uniformly random integers, one for each sample.
+            further: Takes a flat index into ``words`` and yields more random integers. It is called only in the rare
+                case that this word lies on the boundary between two values.
         """
         values = np.searchsorted(self.thresholds, words, side="right")
-        # The threshold below the value's own is the largest that is at most the word.
+        # A word is undecided if it equals the largest threshold that does not exceed it.
         undecided = (values > 0) & (self.thresholds[np.maximum(values, 1) - 1] == words)
         for index in np.flatnonzero(undecided).tolist():
             values.flat[index] = self._decide(int(words.flat[index]), further(index))
@@ -97,12 +98,12 @@ class ExactDistribution(ABC):
 
 
 class Polya(ExactDistribution):
-    """Polya variables of shape 1/h.
+    """Exact sampler of Polya (negative binomial) variables of shape 1/``shares``.
 
     Args:
-        scale: Scale of the discrete Laplace noise that h differences of two such variables add up to.
-        shares: h.
-        bits: Length of a word.
+        scale: Scale of the discrete Laplace noise that the noise shares add up to.
+        shares: Number of shares that make up the whole noise. Each is the difference of two Polya variables.
+        bits: Number of bits in each random integer.
 
     Raises:
         ConfigurationError: A parameter is out of range.
@@ -127,11 +128,11 @@ class Polya(ExactDistribution):
 
 
 class DiscreteGaussian(ExactDistribution):
-    """Integers j with P(j) proportional to exp(-j^2 / 2v). The table has them in the order 0, 1, -1, 2, -2, ... .
+    """Exact sampler of integers j with P(j) proportional to exp(-j^2 / 2v), tabulated as 0, 1, -1, 2, -2, ... .
 
     Args:
-        variance: v, above 0.
-        bits: Length of a word.
+        variance: Variance parameter v, above 0.
+        bits: Number of bits in each random integer.
     """
 
     def __init__(self, variance: int, bits: int = WORD_BITS) -> None:
@@ -174,7 +175,7 @@ def gaussian_noise(variance: int, words: ShareWords, *, members: int, length: in
 
 
 def check_gaussian_sum(*, members: int, largest: int, variance: int) -> None:
-    """Raises ``ConfigurationError`` if these shares cannot be drawn, or the noisy sum could exceed 32 bits."""
+    """Raises ``ConfigurationError`` if ``variance`` is too large to sample, or the noisy sum could exceed 32 bits."""
     if variance > MAX_SCALE**2:
         raise ConfigurationError(
             f"too small for {members} peers: their noise would exceed the largest scale; choose a larger epsilon",
@@ -186,5 +187,5 @@ def check_gaussian_sum(*, members: int, largest: int, variance: int) -> None:
 
 @lru_cache(maxsize=256)
 def polya(scale: Fraction, shares: int) -> Polya:
-    """Returns the sampler for 64-bit words. It is cached, because its table takes up to a second to compute."""
+    """Returns a cached ``Polya`` sampler, because its table takes up to a second to compute."""
     return Polya(scale=scale, shares=shares)

@@ -1,7 +1,8 @@
 """Turns noisy counts into a distribution with a minimum probability tau.
 
-Clipping to [tau, 1] and dividing by the sum would not keep the minimum. A pure cluster would end at tau/(1 + (K-1)
-tau), and if noise raises all counts but one, that class would end at tau/(tau + K - 1). Instead
+Let c be the noisy counts of K classes in a cluster of n members. Clipping c/n to [tau, 1] and dividing by the sum would
+not keep the minimum. If all members had one class, the other classes would get tau/(1 + (K-1) tau). If noise raised all
+counts but one, that class could get tau/(tau + K - 1). Instead
 
     q = tau + (1 - K tau) v/sum(v),   v = max(min(c/n, 1) - tau, 0),
 
@@ -20,10 +21,10 @@ Distribution = tuple[Fraction, ...]
 
 
 def floor_of(floor: float | Fraction, num_classes: int) -> Fraction:
-    """Returns tau as the decimal number that was written, so that 0.1 is exactly a tenth.
+    """Checks a minimum class probability and converts it to a fraction, so that 0.1 is exactly a tenth.
 
     Raises:
-        ConfigurationError: tau is NaN, negative, or above 1/K.
+        ConfigurationError: ``floor`` is NaN, negative, or above 1/``num_classes``.
     """
     most = Fraction(1, num_classes) if isinstance(floor, Fraction) else 1 / num_classes
     if isinstance(floor, bool) or not 0 <= floor <= most:  # NaN compares false
@@ -45,7 +46,7 @@ def floored(counts: Sequence[int], size: int, floor: Fraction) -> Distribution:
     Args:
         counts: Noisy count of each class; any integers.
         size: n, number of members of the cluster, at least 0.
-        floor: tau, 0 to 1/K.
+        floor: Smallest probability of a class, 0 to 1/K for K classes.
     """
     excess = [max(0, min(count, size) * floor.denominator - floor.numerator * size) for count in counts]
     total = sum(excess)

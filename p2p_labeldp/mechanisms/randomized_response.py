@@ -38,8 +38,10 @@ def check_classes(num_classes: int) -> int:
 
 
 def largest_flip(num_classes: int = 2) -> float:
-    """Returns (K - 1)/K, at which the output is independent of the label. Above it, the true label would be the least
-    likely output."""
+    """Returns the flip probability (K - 1)/K, at which the output is independent of the label, for K classes.
+
+    Above it, the true label would be the least likely output.
+    """
     return (check_classes(num_classes) - 1) / num_classes
 
 
@@ -70,15 +72,15 @@ def flip_threshold(flip_probability: float, num_classes: int = 2) -> int:
 
 
 def flip(label: int, word: int, threshold: int, num_classes: int = 2) -> int:
-    """Returns the flipped label.
+    """Applies randomized response to one label, using the random integer ``word``.
 
     Args:
-        label: 0 to K - 1.
+        label: True label, 0 to ``num_classes`` - 1.
         word: 64 uniformly random bits that are used for nothing else.
         threshold: From ``flip_threshold`` with the same ``num_classes``.
 
     Returns:
-        ``label`` unless ``word < threshold``; otherwise number ``word // width`` of the other labels.
+        ``label`` if ``word >= threshold``. The smaller values of ``word`` are split evenly among the other labels.
     """
     if not 0 <= label < num_classes:
         raise ConfigurationError(f"{label} given; 0 to {num_classes - 1} are possible", field="label")
@@ -92,8 +94,8 @@ def flip_all(labels: Labels, words: npt.NDArray[np.uint64], threshold: int, num_
     """Flips the labels of many peers at once, with the same results as ``flip``.
 
     Args:
-        labels: Shape (...,), any integer type, which is also the type of the result.
-        words: Shape of ``labels``, uint64.
+        labels: True labels, of any shape and integer type. The result has the same shape and type.
+        words: One uniformly random uint64 for each label.
     """
     if threshold == 0:
         return labels.copy()

@@ -28,14 +28,15 @@ WORDS = 1 << 64
 
 
 def check_redraw(redraw_probability: float) -> float:
-    """Returns lambda if it is above 0 and at most 1. A label that is never redrawn has no privacy."""
+    """Returns ``redraw_probability`` if it is in (0, 1]. A label that is never redrawn has no privacy."""
     return check_number(redraw_probability, "redraw_probability", above=0, most=1)
 
 
 def redraw_epsilon(redraw_probability: float, least: float) -> float:
-    """Returns ln(1 + (1 - lambda)/(lambda q)), q the smallest probability of a redrawn label.
+    """Returns the epsilon of redrawing a label with probability lambda: ln(1 + (1 - lambda)/(lambda least)).
 
-    Epsilon is 0 at lambda = 1, and infinite if q = 0 and lambda < 1.
+    ``least`` is the probability of the rarest class in a redraw. Epsilon is 0 at lambda = 1, and otherwise infinite if
+    ``least`` is 0.
     """
     if redraw_probability == 1:
         return 0.0
@@ -45,11 +46,10 @@ def redraw_epsilon(redraw_probability: float, least: float) -> float:
 
 
 def redraw_for(epsilon: float, least: float) -> float:
-    """Returns the redraw probability for ``epsilon``, if a redraw gives the rarest class with probability ``least``:
-    1/(1 + (e^epsilon - 1) least). This is the inverse of ``redraw_epsilon``. eps is at most 700, so that e^eps is
-    finite.
+    """Returns the redraw probability that gives ``epsilon``: 1/(1 + (e^epsilon - 1) least).
 
-    The result is rounded up until it satisfies eps, because 1 - lambda has few digits if lambda is almost 1.
+    ``least`` is the probability of the rarest class in a redraw. ``epsilon`` must be at most 700, so that e^epsilon is
+    finite. A result near 1 loses precision, so it is rounded up until ``redraw_epsilon`` is at most ``epsilon``.
     """
     redraw = 1.0 / (1.0 + math.expm1(epsilon) * least)
     while redraw_epsilon(redraw, least) > epsilon:
@@ -59,11 +59,11 @@ def redraw_for(epsilon: float, least: float) -> float:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Redraw:
-    """The redraw mechanism of one cluster: replaces a label by a draw from q with probability lambda.
+    """Mechanism that replaces a label, with a fixed probability, by a draw from a public distribution.
 
     Args:
-        redraw_probability: lambda.
-        distribution: q, exact, with sum 1.
+        redraw_probability: Probability that a label is replaced, above 0 and at most 1.
+        distribution: Probability of each class in a draw, as fractions that sum to exactly 1.
 
     Raises:
         ConfigurationError: A probability is out of range.

@@ -4,8 +4,8 @@ Together with randomized response this is Algorithm 2 of Esfandiari, Mirrokni, S
 privacy via clustering" (arXiv 2110.02159v1). Given the flipped labels, the outputs of a cluster are independent draws
 from their histogram. So the outputs reveal no more than their own histogram.
 
-The index is ``word * size >> 64`` for a uniform 64-bit word. Each index gets floor(2^64/size) words or one more. In
-total variation, one draw is within size/2^64 of uniform, which the accounting of rosters adds to delta.
+The selected member's index is ``word * size >> 64`` for a uniform 64-bit word. Each index gets floor(2^64/size) words
+or one more. In total variation, one draw is within size/2^64 of uniform, which the accounting of rosters adds to delta.
 """
 
 from __future__ import annotations
@@ -40,8 +40,8 @@ def mate_indices(words: npt.NDArray[np.uint64], sizes: int | npt.NDArray[np.inte
     """Selects members for many peers at once, with the same results as ``mate_index``.
 
     Args:
-        words: Shape (...,), uint64.
-        sizes: One size, or one for each word.
+        words: One uniformly random uint64 for each peer, in any shape.
+        sizes: Cluster size: one for all peers, or one for each.
 
     Returns:
         Indices in the shape of ``words``, uint64.

@@ -4,8 +4,8 @@ Definition. Let G be a real Gaussian with mean 0 and standard deviation S = 2^24
 z has a probability proportional to the integral of exp(-t^2 / (2 S^2)) over [z, z + 1]. Values beyond 13.5 S never
 occur; a real Gaussian has them with probability 2e-41.
 
-Why integers. Noise in floating point that is added to a number in floating point has last digits that are possible for
-some numbers only, so a release can show for certain which number it was. For an integer x,
+Why integers. If noise is added in floating point, some patterns of last digits can come only from certain inputs. A
+release can then reveal its input for certain. For an integer x,
 
     x + floor(G) = floor(x + G),
 
@@ -59,7 +59,7 @@ _CLOSE = 1e-10
 
 
 class RoundedGaussian:
-    """Sampler of floor(G) for one standard deviation.
+    """Exact sampler of zero-mean Gaussian noise that is rounded down to an integer.
 
     Args:
         scale_bits: log2 of the standard deviation S, 5 to 24. Small values make all probabilities visible in tests.
@@ -77,14 +77,14 @@ class RoundedGaussian:
         self._signed_widths, self._signed_sure = np.tile(self.widths, 2), np.tile(self.sure, 2)
 
     def draw(self, count: int, words: Callable[[int], Words]) -> Integers:
-        """Draws independent values.
+        """Draws ``count`` independent Gaussian values, each rounded down to an integer.
 
         Args:
             count: Number of values.
             words: Returns the given number of uniformly random 64-bit words.
 
         Returns:
-            Shape (count,).
+            The noise, shape (count,).
         """
         return self._draw(max(count, SMALLEST_DRAW), words)[:count]
 
@@ -121,7 +121,7 @@ class RoundedGaussian:
         x, rest, layer = self._positions(undecided)
         layer &= _LAYERS - 1
         width = self.widths[layer]
-        # Lemire, "Fast random integer generation in an interval" (2019): without these words, x is exactly uniform.
+        # Lemire, "Fast random integer generation in an interval" (2019): rejecting a few words makes x uniform.
         uniform = rest >= (self._position_mask % width + np.uint64(1)) % width
         heights = words(x.size)
         drawn = heights * 2.0**-64
@@ -163,10 +163,10 @@ class RoundedGaussian:
         """Returns whether a random point in a ziggurat layer is below the density at ``x``, by an exact comparison.
 
         Args:
-            x: Position.
+            x: Horizontal position of the point: the candidate noise value.
             layer: Index of the layer.
             height: First 64 bits of the height as a share of the layer's height. More are drawn as needed.
-            words: As for ``draw``.
+            words: Returns the given number of uniformly random 64-bit integers.
         """
         density, bits = Fraction(self.exact_density(x)), 64
         error = density / 10**28

@@ -41,8 +41,8 @@ class RRWithPrior:
     """Randomized response among the labels that are most likely under a public prior.
 
     Args:
-        num_classes: K, 2 to 256.
-        epsilon: Upper bound at delta = 0, 1e-6 to 700.
+        num_classes: Number of classes, K, from 2 to 256.
+        epsilon: Epsilon that the mechanism guarantees at delta = 0, from 1e-6 to 700.
     """
 
     num_classes: int
@@ -56,10 +56,10 @@ class RRWithPrior:
         """Returns the labels that the mechanism can output: the k most likely under ``prior``, most likely first.
 
         Args:
-            prior: Shape (K,), at least 0, with a sum within 1e-6 of 1.
+            prior: Probability of each of the K classes; the sum must be within 1e-6 of 1.
 
         Raises:
-            ConfigurationError: ``prior`` is no distribution on the K labels.
+            ConfigurationError: ``prior`` is not a distribution on the K labels.
         """
         p = np.asarray(prior, dtype=np.float64)
         if p.shape != (self.num_classes,) or not (p >= 0).all() or not abs(p.sum() - 1) <= 1e-6:

@@ -2,7 +2,8 @@
 
 *One stage* (``OneStageRR``). A curator counts the labels of each cluster, adds discrete Laplace noise of scale sigma to
 each count, and uses the noisy distribution as the prior of every member. Each label is used twice, for the counts and
-for its own release, so epsilon = 2/sigma + e2. For K = 2 only one count gets noise, and 1/sigma replaces 2/sigma.
+for its own release, so epsilon is 2/sigma plus the epsilon of RRWithPrior. For K = 2 only one count gets noise, and
+1/sigma replaces 2/sigma.
 
 *Two stages* (``TwoStageRR``, similar to LP-2ST of Ghazi, Golowich, Kumar, Manurangsi, Zhang, arXiv 2102.06062). Some
 members, drawn at random and independently of their labels, release their labels by UniformRR. An estimate from these
@@ -36,8 +37,8 @@ class OneStageRR:
     """RRWithPrior with noisy counts of the cluster as the prior.
 
     Args:
-        counts: Estimates the prior by steps 1 and 2 of ClusterRR. Its redrawing is not used.
-        told: Releases the labels.
+        counts: Mechanism whose noisy class distribution is the prior. Its redrawing of labels is not used.
+        told: Mechanism that randomizes each label, given the prior.
     """
 
     counts: ClusterRR
@@ -53,8 +54,7 @@ class OneStageRR:
 
     @classmethod
     def calibrated(cls, *, num_classes: int, epsilon: float, noise_share: float = NOISE_SHARE) -> OneStageRR:
-        """Returns the mechanism for a given epsilon. ``noise_share`` of it, above 0 and below 1, is spent on the
-        counts."""
+        """Returns the mechanism that spends the share ``noise_share`` of ``epsilon``, in (0, 1), on noisy counts."""
         counts = ClusterRR.calibrated(num_classes=num_classes, epsilon=epsilon, floor=0.0, noise_share=noise_share)
         left = just_below(epsilon - counts.epsilon_noise)
         return cls(counts=counts, told=RRWithPrior(num_classes=num_classes, epsilon=left))
@@ -101,8 +101,8 @@ class TwoStageRR:
     """RRWithPrior with the released labels of some members as the prior of the others.
 
     Args:
-        num_classes: K, 2 to 256.
-        epsilon: Upper bound at delta = 0, 1e-6 to 700.
+        num_classes: Number of classes, K, from 2 to 256.
+        epsilon: Epsilon that the mechanism guarantees at delta = 0, from 1e-6 to 700.
         first_share: Probability that a member releases its label in the first stage, above 0 and below 1.
     """
 

@@ -1,8 +1,9 @@
 """UniformRR: replaces every label, with probability lambda, by a uniform draw. It needs no clusters and no curator.
 
 This is K-ary randomized response with the parameters of Algorithm 1 (Esfandiari, Mirrokni, Syed, Vassilvitskii, arXiv
-2110.02159v1, Corollary 1). With tau = 1/K the noisy distribution is uniform for any counts, so no epsilon is spent on
-estimating it. With beta = lambda = K/(K + e^eps - 1) the corrected loss is unbiased.
+2110.02159v1, Corollary 1). If each class must have probability at least tau = 1/K, that algorithm's noisy distribution
+is uniform for any counts, so no epsilon is spent on estimating it. With beta = lambda = K/(K + e^eps - 1) the corrected
+loss is unbiased.
 
 epsilon = ln(1 + K (1-lambda)/lambda).
 """
@@ -34,11 +35,11 @@ def check_level(epsilon: float) -> float:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UniformRR:
-    """Parameters of the mechanism; create it with ``calibrated`` or from lambda.
+    """Randomized response that replaces a label by a uniform draw. ``calibrated`` creates it from an epsilon.
 
     Args:
-        num_classes: K, 2 to 256.
-        redraw_probability: lambda, above 0 and at most 1.
+        num_classes: Number of classes, K, from 2 to 256.
+        redraw_probability: Probability lambda that a label is replaced by a random draw, above 0 and at most 1.
     """
 
     num_classes: int
@@ -52,7 +53,7 @@ class UniformRR:
 
     @classmethod
     def calibrated(cls, *, num_classes: int, epsilon: float) -> UniformRR:
-        """Returns the mechanism with the smallest lambda whose epsilon is at most ``epsilon`` (1e-6 to 700)."""
+        """Returns the mechanism with the smallest redraw probability that meets ``epsilon`` (1e-6 to 700)."""
         target = just_below(check_level(epsilon))
         return cls(num_classes=num_classes, redraw_probability=redraw_for(target, 1 / check_classes(num_classes)))
 
@@ -68,12 +69,12 @@ class UniformRR:
 
     @property
     def keep_probability(self) -> float:
-        """Probability that the noisy label is the true one, redrawn or not: 1 - lambda + lambda/K."""
+        """Probability that the noisy label equals the true label, including redraws that happen to return it."""
         return 1.0 - self.flip_probability
 
     @property
     def flip_probability(self) -> float:
-        """lambda (K-1)/K, the flip probability in the terms of ``randomized_response``."""
+        """Probability that the noisy label differs from the true label."""
         return self.redraw_probability * (self.num_classes - 1) / self.num_classes
 
     @property
@@ -100,7 +101,7 @@ class UniformRR:
         )
 
     def summary(self) -> dict[str, Any]:
-        """Returns the values that ``account uniform-rr`` prints."""
+        """Returns the guarantee and the parameters, which the command ``account uniform-rr`` prints."""
         return {
             "epsilon": self.epsilon,
             "delta": 0.0,

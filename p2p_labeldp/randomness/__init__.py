@@ -1,14 +1,15 @@
 """All random numbers: ``secure()`` for deployed peers, ``replay(seed, ordinal)`` for seeded runs.
 
-In a seeded run every random choice is a word of a counter-based generator (Philox). Its key is (seed, stream) and its
-counter is the peer's number, so a peer draws alone exactly what the population engine draws in bulk for all peers:
+In a seeded run every random choice comes from a 64-bit integer (*word*) of a counter-based generator (Philox). Its key
+is (seed, stream) and its counter is the peer's number, so a peer draws alone exactly what the population engine draws
+in bulk for all peers:
 
     stream             what it decides                                                  same in all engines
     LABELS + round     word 0: flip; word 1: selected member; 2, 3: unused              yes
     UPDATES + round    word 0: participation; 1, 2: key for privatising; 3: unused      yes
     CENTRAL + round    number 0: the learner's noise on the average of the round        yes
     SHARES + round     the peer's shares of the noise of masked sums                    yes
-    UNDECIDED + round  further words where one of these does not decide a value         yes
+    UNDECIDED + round  extra words where a word of SHARES is not precise enough         yes
     IDENTITY           all four words are the peer's secret key                         no
     TIMING             word 0: when the report is sent within its window                no
     GOSSIP             seed of the generator that selects gossip partners               no
@@ -20,8 +21,8 @@ counter is the peer's number, so a peer draws alone exactly what the population 
                        1: noise of a model that a curator trains
     PROBES             seed of the generator that chooses which members to probe        no
 
-A peer has four words. A fifth would be the first word of the next peer, so requesting it raises an error. Of SHARES it
-has as many words as it needs, rounded up to a multiple of four.
+A peer has four words. A fifth would be the first word of the next peer, so requesting it raises an error. In the stream
+SHARES, a peer has as many words as it needs, rounded up to a multiple of four.
 
 A local run without a seed takes all random choices from the operating system and cannot be repeated.
 
@@ -100,7 +101,7 @@ def _words_of(seed: int, stream: int, ordinal: int) -> npt.NDArray[np.uint64]:
 
 @lru_cache(maxsize=KEPT_BLOCKS)
 def _block(seed: int, stream: int, number: int) -> npt.NDArray[np.uint64]:
-    """Draws the random words of 256 peers at once. Creating the generator dominates, so one peer would take as long."""
+    """Draws the random words of 256 peers at once. This is as fast as for one peer, because setup takes most time."""
     return words(seed, stream, number * PEERS_A_BLOCK, PEERS_A_BLOCK)
 
 
@@ -120,7 +121,7 @@ def generator_seed(seed: int, stream: Stream, ordinal: int = 0) -> int:
 
 
 def study_word(seed: int | None, stream: int, ordinal: int, index: int = 0) -> int:
-    """Returns 64 random bits: from the function ``word`` with a seed, otherwise from the operating system."""
+    """Returns 64 random bits: derived from ``seed`` as in ``word``, or from the operating system if it is None."""
     return int.from_bytes(os.urandom(8), "big") if seed is None else word(seed, stream, ordinal, index)
 
 
@@ -132,9 +133,10 @@ class Randomness(Protocol):
     """Random choices of one peer. Each method names the only purpose that its value may be used for."""
 
     def flip_word(self, *, label_id: str, flip_probability: float) -> int:
-        """Returns 64 bits that decide the flip.
+        """Returns the 64 random bits that decide whether the label is flipped, and to which class.
 
-        They depend on the flip probability. With the same word, two different probabilities could reveal the label.
+        A deployed peer gets different bits for each flip probability. Two flips with the same bits but different
+        probabilities could reveal the label.
         """
         ...
 
@@ -158,8 +160,8 @@ class Randomness(Protocol):
 class RoundRandomness(Protocol):
     """Random choices in rounds of updates.
 
-    A round is named by its id, which covers the model that was sent, and by its number, which is enough in a seeded
-    run.
+    Each method takes a round's id and its number. Deployed parties derive their choices from the id, which depends on
+    the model that was sent. Seeded runs use the number.
     """
 
     def sampling_word(self, *, round_id: bytes, number: int) -> int:
@@ -286,15 +288,14 @@ def probes(choices: Randomness, *, round_id: bytes, roster: bytes) -> random.Ran
 
 
 def curator(seed: int | None) -> random.Random:
-    """Returns the generator of a mechanism that sees all labels: seeded, or the operating system's if there is no
-    seed."""
+    """Returns the generator for a trusted curator's mechanism: seeded, or the operating system's without a seed."""
     if seed is None:
         return random.SystemRandom()
     return random.Random(word(check_seed(seed), Stream.CURATOR, 0, 0))  # noqa: S311  a seeded run is replayable
 
 
 def secure() -> Secret:
-    """Returns new random choices for a deployed peer, with a secret from the operating system."""
+    """Returns a new source of randomness for a deployed peer, keyed by a secret from the operating system."""
     return Secret(os.urandom(32))
 
 
@@ -321,7 +322,7 @@ class ShareWords:
     Args:
         seed: Seed of the run; None takes words from the operating system.
         round_number: Number of the round. Each round has its own words.
-        first: Number of the peer that counts as peer 0 here.
+        first: Offset that is added to the peer numbers given to ``of`` and ``further``.
     """
 
     def __init__(self, seed: int | None, round_number: int = 0, first: int = 0) -> None:
@@ -368,5 +369,5 @@ def own_share_words(choices: Randomness, *, label_id: str, round_id: bytes, rost
 
 
 def numpy_generator(seed: int, stream: Stream, ordinal: int = 0) -> Any:
-    """Returns a NumPy generator on a stream, for bulk draws in seeded runs."""
+    """Returns a NumPy generator that derives from a run's seed and the purpose ``stream``, for bulk draws."""
     return np.random.Generator(_philox(seed, stream, ordinal))

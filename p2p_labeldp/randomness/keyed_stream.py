@@ -89,7 +89,7 @@ def generator(key: bytes) -> np.random.Generator:
 
 
 def random_words(rng: np.random.Generator, count: int) -> npt.NDArray[np.uint64]:
-    """Returns ``count`` uniformly random 64-bit words of any generator, in bulk if it is keyed."""
+    """Draws ``count`` uniform 64-bit integers from ``rng``. A keyed generator uses its fast AES stream for this."""
     bits: object = rng.bit_generator
     if isinstance(bits, _KeyedBits):
         return bits.words(count)

@@ -1,8 +1,8 @@
 """Binomial probabilities with NumPy alone, over all counts or in a window whose omitted mass is bounded.
 
-Peers check their rosters without SciPy, which would cost memory in each of a thousand processes. Every value is a
-positive product, never a difference: relative precision is about n 1e-16 down to the smallest doubles, and beyond them
-with a scale.
+Peers check their rosters without SciPy, which would cost memory in each of a thousand processes. Every probability is
+computed as a product of positive factors, so nothing cancels. For n trials, the relative error is about n 1e-16, down
+to the smallest doubles. The argument ``log_scale`` keeps even smaller probabilities from underflowing.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import numpy as np
 import numpy.typing as npt
 
 Floats = npt.NDArray[np.float64]
-LOG_ZERO = -1e290
+LOG_ZERO = -1e290  # stands for ln 0, but is finite so that 0 * LOG_ZERO = 0
 TABLE = 1024  # largest n that uses a table of factorials: three times as fast as deviances, and accurate to 1e-12
 LOG_SCALE = 450 * math.log(2)  # with both factors scaled by 2^450, products down to 1e-440 stay accurate
 

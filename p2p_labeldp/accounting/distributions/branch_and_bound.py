@@ -1,4 +1,7 @@
-"""Branch and bound search for the worst label count, for clusters that are too large to evaluate every count.
+"""Branch and bound search for the worst-case true labels, in clusters too large to evaluate every case.
+
+A cluster has p members, flip probability f and r reports. A case is given by its *label count* k: the number of members
+other than the victim that have true label 1.
 
 Consider a block of label counts k = low .. high. Throughout the block, ``low`` other members have label one and
 p - 1 - high have label zero. The labels of the remaining w = high - low depend on k. **Bound.** For every k of the
@@ -46,14 +49,15 @@ from p2p_labeldp.accounting.distributions.reported_ones import coefficients
 
 TIE = 1e-9  # relative difference below which two counts are treated as tied
 BUDGET = 350  # distributions to evaluate; after that, the largest remaining bound is returned
-MAX_CELLS = 12
+MAX_CELLS = 12  # most mixtures in one ``Block``
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Block:
-    """Upper bound on delta for a range of label counts.
+    """Upper bound on delta that holds for a whole range of numbers of members with true label 1.
 
-    ``cells`` has (weight, mixture) pairs. The bound is the weighted sum of the mixtures' deltas, plus ``exceeded``.
+    ``cells`` has (weight, mixture) pairs. The bound is the weighted sum of the mixtures' deltas plus ``exceeded``, the
+    probability of the cases that no mixture covers.
     """
 
     cells: tuple[tuple[float, Mixture], ...]
@@ -72,18 +76,20 @@ class Cluster:
     flip_probability: float
 
     def block(self, low: int, high: int, tail: float) -> tuple[Mixture, float]:
-        """Returns a mixture and a probability that together bound delta for the label counts ``low`` .. ``high``.
+        """Bounds delta for all data sets in which ``low`` to ``high`` members besides the victim have label 1.
 
-        The bound is the mixture's delta plus the probability, which is 0 if ``low`` equals ``high``.
+        Returns a ``Mixture`` and a probability. The bound is the mixture's delta plus this probability, which is 0 if
+        ``low`` equals ``high``.
         """
         width = high - low
         revealed = _exceeded(width, 1 - 2 * self.flip_probability, tail)
         return self._mixture(low, high, revealed, tail), (2 * tail if width else 0.0)
 
     def cells(self, low: int, high: int, tail: float) -> Block:
-        """Returns a tighter bound on delta than ``block`` for the label counts ``low`` .. ``high``.
+        """Returns a bound on delta for the same data sets as ``block``, but tighter and more costly.
 
-        It uses a separate mixture for each interval of rho, the number of members revealed to the learner.
+        Both bounds reveal the labels of a random number of members to the learner. ``block`` assumes an upper quantile
+        of this number. This method averages over intervals of it, with one ``Mixture`` for each.
         """
         width = high - low
         truthful = 1 - 2 * self.flip_probability
@@ -140,7 +146,10 @@ def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Worst:
-    """The largest value over all label counts in direction ``add``, with the first and last count that attain it."""
+    """Result of ``worst_count``: the largest epsilon or delta over all true labels.
+
+    ``first`` and ``last`` are the smallest and the largest number of other members with label 1 found to attain it.
+    """
 
     value: float
     first: int
@@ -153,20 +162,20 @@ def worst_count(
     tolerance: Callable[[float], float],
     budget: int = BUDGET,
 ) -> Worst:
-    """Returns the maximum of ``evaluate`` over the label counts k = 0 .. pool - 1, or an upper bound on it.
+    """Maximises ``evaluate`` over the count k = 0 .. pool - 1 of other members with label 1, by branch and bound.
 
-    The bound is within the tolerance of the maximum, unless the budget runs out first.
+    The result is an upper bound. It is within the tolerance of the maximum, unless the budget runs out first.
 
     Args:
         pool: Number of members that can answer, p.
         evaluate: ``evaluate(low, high, fine, floor)`` returns a bound for the counts low .. high, and its cost. The
             bound is exact for a single count and may be raised to ``floor``. ``fine`` asks for a tighter, costlier
             bound.
-        tolerance: By how much the result may exceed the value that has been found.
+        tolerance: Takes the largest exact value found so far, and returns by how much the result may exceed it.
         budget: Largest total cost.
     """
     covered, spent = evaluate(0, pool - 1, False, 0.0)
-    if covered <= tolerance(0.0):  # one distribution for all: reports are noise, or delta exceeds total variation
+    if covered <= tolerance(0.0):  # no loss at any count: reports are pure noise, or delta exceeds total variation
         return Worst(value=covered, first=0, last=pool - 1)
     found: dict[int, float] = {}
 
@@ -207,7 +216,7 @@ def worst_count(
 
 
 def _partition(pool: int) -> Iterator[tuple[int, int]]:
-    """Yields blocks of label counts that grow in proportion to their distance from 0 and pool - 1."""
+    """Splits 0 .. pool - 1 into ranges (low, high) that widen in proportion to their distance from the nearer end."""
     low, high, width = 0, pool - 1, 1
     while low <= high:
         end = min(low + width - 1, high)
@@ -220,7 +229,7 @@ def _partition(pool: int) -> Iterator[tuple[int, int]]:
 
 
 def _climb(single: Callable[[int], float], pool: int) -> None:
-    """Searches for the worst count by hill climbing from both ends. Skipped counts are bounded later, in blocks."""
+    """Evaluates ``single`` on the way to a local maximum, by hill climbing from 0 and from ``pool`` - 1."""
     _climb_from_zero(single, pool)
     _climb_from_zero(lambda k: single(pool - 1 - k), pool)
 
@@ -246,9 +255,10 @@ def _climb_from_zero(value: Callable[[int], float], pool: int) -> None:
 def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> float:
     """Returns the smallest eps >= ``floor`` at which the block's bound is at most ``delta``, rounded up.
 
-    With y = e^eps, the delta of a cell is max over c of P0(T <= c) - y P1(T <= c), a convex, piecewise linear function
-    of y. So is the sum, and Newton's method from the left ends at its root. For eps above the floor, the best c has a
-    likelihood ratio of at least e^floor, so larger c are skipped.
+    T counts the reports with label 1, and P0, P1 are its distributions if the victim's label is 0, 1. With y = e^eps,
+    the delta of each mixture in the block is max over c of P0(T <= c) - y P1(T <= c), a convex, piecewise linear
+    function of y. So is their weighted sum, and Newton's method from the left ends at its root. For eps above the
+    floor, the best c has a likelihood ratio of at least e^floor, so larger c are skipped.
     """
     least = math.exp(floor)
     room = delta - block.exceeded
@@ -298,12 +308,12 @@ def _cumulated(mixture: Mixture, tail: float, least: float) -> tuple[Floats, Flo
 
 
 def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
-    """Returns the smallest eps >= 0 at which the mixture meets ``delta`` in direction ``add``, rounded up.
+    """Returns the smallest eps >= 0 at which the mixture meets ``delta``, for the victim's label 0 against 1.
 
     The condition is P0(T <= c) - e^eps P1(T <= c) <= delta for every c. T counts the reports with label 1, and P0, P1
-    are its distributions if the victim's label is 0, 1. ln((P0 - delta)/P1) first rises with c and then falls: adding T
-    = c+1 moves the quotient towards the likelihood ratio there, which falls in c. So the search ends soon after the
-    maximum.
+    are its distributions if the victim's label is 0, 1. The quotient (P0 - delta)/P1 first rises with c and then falls,
+    because each further outcome moves it towards that outcome's likelihood ratio, which falls in c. So the search ends
+    soon after the maximum. The result is rounded up.
     """
     f = mixture.flip_probability
     zero_sum = one_sum = 0.0
@@ -323,7 +333,7 @@ def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
 
 
 def delta_of(mixture: Mixture, epsilon: float, tail: float) -> float:
-    """Returns the mixture's delta at ``epsilon`` in direction ``add``, plus a term for the truncated mass.
+    """Returns the mixture's delta at ``epsilon`` for the victim's label 0 against 1, plus a term for truncation.
 
     Delta is sum_t [ (1 - f - e^eps f) A(t) - (e^eps (1-f) - f) B(t) ]_+. A(t) and B(t) are the probabilities of t
     reports with label 1 if the victim's flipped label is 0 and 1.

@@ -1,7 +1,7 @@
 """The privacy of one cluster against the learner: exact, or an upper bound if the exact calculation takes too long.
 
-Small clusters are evaluated for all label counts, larger ones by branch and bound. ``cluster`` and ``shuffle`` define
-the two distributions and are the entry points.
+The loss is maximised over the number of members with true label 1: by trying every number in a small cluster, and by
+branch and bound in a larger one. The entry points are ``cluster`` for resampling and ``shuffle`` for a shuffler.
 """
 
 from __future__ import annotations
@@ -22,27 +22,27 @@ from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROU
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 ADD, REMOVE = "add", "remove"
-TABLE_WORK = 3e8  # multiplications; up to here, s = 670, tables take well under a tenth of a second
+TABLE_WORK = 3e8  # most multiplications for trying all label counts: 670 members, well under a tenth of a second
 TABLE_ENTRIES = 5e6  # limits the table for a small cluster with many rounds
 LEAST_TAIL = 1e-305
 COARSE = 1e-8  # share of delta that is truncated from a block's distributions; 1e-12 for single counts
 EPSILON_SLACK = 3e-10  # by how much branch and bound may exceed the exact eps
-MOST_VARIANCE = 1e5  # of the reported ones; the exact calculation takes about 5 s there, and time grows in proportion
-MOST_COUNTS = 27_000  # of reported ones in the lower tail of one distribution; a calculation takes about 5 s there
+MOST_VARIANCE = 1e5  # largest variance of the reported ones for an exact result: about 5 s, proportional to it
+MOST_COUNTS = 27_000  # most values in the lower tail of the reported ones for an exact result: about 5 s
 MANY_ROUNDS = 20
 VARIANCES = 4e6  # limit on the summed variance of all distributions that branch and bound evaluates
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Loss:
-    """One point of the privacy profile.
+    """One (epsilon, delta) point of a cluster's privacy profile, and the worst-case data that attains it.
 
     Args:
-        epsilon: At least 0.
+        epsilon: The given epsilon, or the smallest that meets the given delta; at least 0.
         delta: The hockey-stick divergence at ``epsilon``, rounded up, or the delta for which ``epsilon`` was computed.
-        worst_ones: Number of ones among the other members' true labels that attains it (the smallest, if several do).
-        direction: ``add``: HS(distribution with the victim's label 0 || distribution with label 1); ``remove``: the
-            other way.
+        worst_ones: Number of members besides the victim with true label 1 in the worst case; the smallest if tied.
+        direction: ``add`` for the divergence of the reports given the victim's label 0 from those given label 1;
+            ``remove`` for the reverse.
     """
 
     epsilon: float
@@ -72,10 +72,11 @@ def accounted(cluster: Cluster, most_variance: float = MOST_VARIANCE) -> Cluster
 
 
 def narrow(cluster: Cluster, most_counts: float = MOST_COUNTS) -> Cluster:
-    """Returns ``cluster``, or a permutation of its flipped labels if its distributions are too wide to evaluate.
+    """Returns ``cluster``, or replaces its resampling by a shuffle, an upper bound that is cheaper to evaluate.
 
-    Resampling widens a distribution even if flips are rare. All rounds reuse the same flips, so the width due to flips
-    grows in proportion to the number of rounds.
+    The shuffle is used if the lower tail of the number of reported ones spans more than ``most_counts`` values. Both
+    resampling and flipping widen this tail. All rounds reuse the same flips, so the width due to flips grows in
+    proportion to the number of rounds.
     """
     if cluster.reports is None or _by_tables(cluster):
         return cluster
@@ -85,8 +86,7 @@ def narrow(cluster: Cluster, most_counts: float = MOST_COUNTS) -> Cluster:
 
 
 def is_exact(cluster: Cluster) -> bool:
-    """Returns whether ``loss_at_epsilon`` and ``loss_at_delta`` are exact for this cluster, rather than upper
-    bounds."""
+    """Returns whether ``loss_at_epsilon`` and ``loss_at_delta`` are exact for this cluster, not upper bounds."""
     return accounted(cluster) == cluster
 
 
@@ -98,7 +98,7 @@ def _budget(cluster: Cluster) -> int:
 
 @lru_cache(maxsize=1024)
 def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
-    """Returns the largest delta over all label counts and both directions."""
+    """Returns the cluster's delta at ``epsilon``, for the worst pair of neighbouring data sets."""
     found = accounted(cluster)
     if found is None:
         delta = fair_bits.deltas(cluster.pool, cluster.flip_probability, np.array([epsilon]))
@@ -127,7 +127,7 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
 
 @lru_cache(maxsize=1024)
 def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
-    """The smallest epsilon at ``delta``, over all label counts and both directions; infinite if there is none."""
+    """Returns the smallest epsilon at ``delta`` that holds for all true labels; infinite if there is none."""
     found = accounted(cluster)
     if found is None:
         bound = fair_bits.epsilon(cluster.pool, cluster.flip_probability, delta)
@@ -180,7 +180,11 @@ def _attained(by_count: Floats) -> tuple[int, int, float]:
 
 
 def _loss(epsilon: float, delta: float, pool: int, first: int, last: int) -> Loss:
-    """Builds a ``Loss`` from the first and the last label count that are worst in direction ``add``."""
+    """Builds a ``Loss``, and names its worst case by the direction in which fewer other members have label 1.
+
+    ``first`` and ``last`` are the smallest and largest worst-case number of such members in direction ``add``. By
+    symmetry, k members in ``add`` are equivalent to pool - 1 - k in ``remove``.
+    """
     mirrored = pool - 1 - last
     return Loss(
         epsilon=epsilon, delta=delta, worst_ones=min(first, mirrored), direction=ADD if first <= mirrored else REMOVE
@@ -190,7 +194,7 @@ def _loss(epsilon: float, delta: float, pool: int, first: int, last: int) -> Los
 def _block_epsilon(
     cluster: Cluster, low: int, high: int, delta: float, tail: float, fine: bool = False, floor: float = 0.0
 ) -> tuple[float, int]:
-    """Returns a bound on eps(delta) for a block, and the number of distributions evaluated."""
+    """Bounds epsilon if ``low`` to ``high`` other members have label 1. Also counts the distributions evaluated."""
     if fine and floor > 0:
         block = cluster.cells(low, high, tail)
         return branch_and_bound.epsilon_of_cells(block, delta, tail, floor), len(block.cells)
@@ -201,7 +205,7 @@ def _block_epsilon(
 def _block_delta(
     cluster: Cluster, low: int, high: int, epsilon: float, tail: float, fine: bool = False
 ) -> tuple[float, int]:
-    """Returns a bound on delta(eps) for a block, and the number of distributions evaluated."""
+    """Bounds delta if ``low`` to ``high`` other members have label 1. Also counts the distributions evaluated."""
     if fine:
         block = cluster.cells(low, high, tail)
         deltas = [

@@ -1,4 +1,4 @@
-"""An upper bound for clusters of any size, in closed form. It takes the place of exact calculations that take too long.
+"""Closed-form bound on delta for s members with flip probability f, used where exact calculations take too long.
 
 With probability 2f a flipped label is a fair random bit, and otherwise it is the true label. Let the learner see all
 flipped labels of the cluster in random order, and which of the other members report their true label. More information
@@ -13,8 +13,8 @@ never lowers a hockey-stick divergence.
 
 3. For the true label, delta(eps) = (1 - f - e^eps f) delta'(x) at e^x = (e^eps (1 - f) - f)/(1 - f - e^eps f).
 
-Epsilon comes out larger than the exact one of a round by up to 2 sqrt(1 - f), and by up to sqrt(2 (1 - f)) if the same
-flipped labels are reported in many rounds.
+The resulting epsilon exceeds the exact one by a factor of up to 2 sqrt(1 - f) for one round, and of up to sqrt(2
+(1 - f)) if the same flipped labels are reported in many rounds.
 """
 
 from __future__ import annotations
@@ -40,12 +40,12 @@ STEPS = 50
 
 
 def deltas(size: int, flip_probability: float, epsilons: Floats) -> Floats:
-    """Returns the upper bounds of delta, one for each epsilon.
+    """Returns an upper bound on a cluster's delta against the learner, for each of ``epsilons``.
 
     Args:
         size: Number of members, s.
         flip_probability: Probability f that a label is flipped.
-        epsilons: At least 0.
+        epsilons: Values at which delta is evaluated, each at least 0.
     """
     from scipy import special
 

@@ -1,9 +1,9 @@
-"""The distributions of m, the number of ones among the flipped labels of a pool, for all label counts at once.
+"""Distributions of the number of ones after flipping with probability f, for each possible number of true ones.
 
 One of the p members that can answer is the victim. Among the others, k = 0 .. p - 1 have true label one. Their flipped
 labels have M ~ Bin(k, 1 - f) + Bin(p - 1 - k, f) ones. Counts k are processed in chunks. Most members have the same
-label throughout a chunk (k0 ones, p - k1 zeros), so their distribution is computed once. For each count, it is
-convolved with that of the few remaining members. All terms are positive.
+label throughout a chunk k0 <= k < k1 (k0 ones, p - k1 zeros), so their distribution is computed once. For each count,
+it is convolved with that of the few remaining members. All terms are positive.
 
 With ``tail`` > 0 each distribution is cut to a window; ``omitted`` bounds the mass cut from any of them.
 """
@@ -18,14 +18,14 @@ import numpy as np
 
 from p2p_labeldp.accounting.distributions.binomial import Floats, pmf, window
 
-CHUNK = 32
+CHUNK = 32  # label counts that are computed together
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Chunk:
-    """Consecutive label counts ``first .. last`` that are computed together.
+    """A batch of data sets, in which ``first`` to ``last`` members besides the victim have true label 1.
 
-    For all of them, ``low .. high`` covers the likely numbers of other members with flipped label 1.
+    In all of them, the number of such members with *flipped* label 1 is very likely between ``low`` and ``high``.
     """
 
     first: int
@@ -52,10 +52,10 @@ def laws_within(others: int, flip_probability: float) -> Floats:
 
 
 class Pool:
-    """For each number of true ones, the distribution of M: how many labels but the victim's are 1 after flipping.
+    """Distributions of how many members besides the victim have flipped label 1, for each number of true ones.
 
     Args:
-        size: p, the members able to answer, at least 1.
+        size: Number p of members that answer label requests, at least 1.
         flip_probability: Probability f that a label is flipped.
         tail: Probability that may be dropped from each tail of each binomial; 0 cuts nothing.
         log_scale: Distributions are returned times e^log_scale.
@@ -70,7 +70,7 @@ class Pool:
         self._distributions: dict[int, Floats] = {}
 
     def chunks(self) -> Iterator[Chunk]:
-        """Yields chunks that cover the label counts 0 .. p - 1, in order."""
+        """Splits the possible numbers of true ones, 0 .. size - 1, into chunks, and yields them in order."""
         for first in range(0, self.size, CHUNK):
             last = min(first + CHUNK, self.size) - 1
             flipped, stay = self._flips(first, last)
@@ -85,7 +85,8 @@ class Pool:
     def _flips(self, first: int, last: int) -> tuple[tuple[int, int], tuple[int, int]]:
         """Returns the likely range of the number of flips among members with label 1, and among those with label 0.
 
-        Only members whose true label is the same for all label counts ``first .. last`` are included.
+        It counts only the members whose true label stays the same while the number of true ones runs from ``first`` to
+        ``last``.
         """
         f = self.flip_probability
         ones, zeros = first, self.size - 1 - last

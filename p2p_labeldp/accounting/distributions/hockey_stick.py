@@ -23,8 +23,8 @@ class Pair:
     """Two distributions over the same outcomes, possibly truncated.
 
     Args:
-        left: P, any shape.
-        right: Q, of the same shape.
+        left: Probability of each outcome under the first distribution, in any shape.
+        right: Probability of each outcome under the second distribution, in the same shape.
         omitted: Upper bound on the mass truncated from each. It is added to delta.
     """
 
@@ -38,12 +38,11 @@ class Pair:
         return min(1.0, float(np.maximum(self.left - e * self.right, 0.0).sum()) * (1 + ROUNDING) + self.omitted)
 
     def epsilon(self, delta: float) -> float:
-        """Returns the smallest eps >= 0 whose divergence is at most ``delta``, rounded up; infinite if there is
-        none."""
+        """Returns the smallest eps >= 0 with a divergence of at most ``delta``, rounded up, or infinity."""
         return self.inverse()(delta)
 
     def inverse(self) -> Callable[[float], float]:
-        """Returns ``epsilon`` as a function that sorts the outcomes only once, for many deltas."""
+        """Returns a function from delta to epsilon. It is fast for many deltas, as outcomes are sorted only once."""
         revealing = self.left > self.right  # other outcomes add nothing to delta at any eps >= 0
         left, right = self.left[revealing], self.right[revealing]
         with np.errstate(divide="ignore", over="ignore"):

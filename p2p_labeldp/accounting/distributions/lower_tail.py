@@ -1,9 +1,9 @@
-"""Lower tail of the number T of reported ones, for one label count and a pool of any size.
+"""Lower tail of the number T of ones among r reports, for given true labels and any number of members.
 
-The best tests are events T <= c, so only the lower tails of the two distributions are needed. ``walk`` starts where the
+The events T <= c distinguish the victim's two labels best, so only lower tails are needed. ``walk`` starts where the
 tail is negligible and moves upward, vectorised over the number M of flipped ones. It computes exact binomial
-probabilities every ``BLOCK`` counts, and uses P(t+1) = P(t) (r-t)/(t+1) q/(1-q) in between. All terms are positive. A
-bound on the truncated mass is returned, to be added to delta.
+probabilities every ``BLOCK`` counts, and uses P(t+1) = P(t) (r-t)/(t+1) q/(1-q) in between, where q is the share of
+flipped ones. All terms are positive. A bound on the truncated mass is returned, to be added to delta.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ BLOCK, END_BLOCK = 64, 16  # near 0 and r, (r-t)/(t+1) changes so fast that long
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mixture:
-    """A pool that consists of the victim and three kinds of other members, and the number of reports drawn from it.
+    """A cluster of the victim and three kinds of other members, and the number of reports drawn from it.
 
     Args:
         ones: Number of other members whose label is one before the flip.
         zeros: Number of other members whose label is zero before the flip.
         uniform: Number of other members that output a fair bit.
-        reports: r; None for a permutation, T = m.
-        flip_probability: f of the victim and of the first two kinds.
+        reports: Number of reports; None for a shuffle, which reports every flipped label once.
+        flip_probability: Flip probability of the victim, and of the members in ``ones`` and ``zeros``.
     """
 
     ones: int
@@ -82,8 +82,8 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
     The blocks run from the smallest value whose probability is not negligible up to the number of reports.
 
     Args:
-        mixture: The pool and its number of reports.
-        tail: Mass that may be cut on one side of one window; nothing is cut for 0.
+        mixture: The cluster's members and its number of reports.
+        tail: Probability that may be dropped from each tail of each distribution; 0 drops nothing.
     """
     low, distribution = mixture.others(tail)
     if mixture.reports is None:
@@ -91,7 +91,7 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
         yield TailBlock(zero=zero, one=np.roll(zero, 1), omitted=6 * tail)
         return
     r, pool = mixture.reports, mixture.pool
-    share = np.arange(low, low + distribution.size + 1) / pool  # of ones, for M and for M + 1
+    share = np.arange(low, low + distribution.size + 1) / pool  # share of flipped ones, with the victim's 0 or 1
     weights = np.zeros((2, distribution.size + 1))
     weights[0, :-1] = weights[1, 1:] = distribution
     # If the share of ones is 0 or 1, T is a point mass at 0 or r. These two cases are handled separately.
@@ -156,8 +156,8 @@ def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], coun
 def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, float]:
     """Returns the smallest number of reports with label 1 to evaluate, and a bound on the probability of fewer.
 
-    The bound is conditional on the victim's flipped label being 0. For each share q, it uses
-    P(Bin(r,q) <= c) <= P(Bin(r,q) = c)/(1 - rho) with rho = c (1-q)/((r-c+1) q), if rho is below 1.
+    The bound is conditional on the victim's flipped label being 0. For each share q of ones among the flipped labels,
+    it uses P(Bin(r,q) <= c) <= P(Bin(r,q) = c)/(1 - rho) with rho = c (1-q)/((r-c+1) q), if rho is below 1.
     """
     if tail <= 0:
         return 0, 0.0

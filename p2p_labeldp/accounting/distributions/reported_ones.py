@@ -1,10 +1,11 @@
-"""Tables of the distribution of T, the number of ones among the reports, for all label counts of a cluster.
+"""Tables of the distribution of T, the number of ones among the reports, for all true labels of a cluster.
 
-They are practical for pools of up to about a thousand members.
+They are practical for up to about a thousand members. Row k is for k members besides the victim with true label 1, and
+the columns are the values of T.
 
-Rows are label counts k, columns counts t. A is the distribution given that the victim's *flipped* label is 0, B given
-1; the distributions given its true label are (1-f) A + f B and f A + (1-f) B. Only direction ``add`` is computed:
-swapping the two labels maps (k, add) to (p - 1 - k, remove).
+A and B are the distributions if the victim's *flipped* label is 0 and 1. With flip probability f, those given its
+*true* label are (1-f) A + f B and f A + (1-f) B. Only the divergence of the first from the second is computed. By
+symmetry, the reverse divergence in row k equals that of row p - 1 - k, where p is the number of members.
 """
 
 from __future__ import annotations
@@ -35,7 +36,10 @@ class Rows:
 
 
 def resampled(pool: Pool, reports: int) -> Iterator[Rows]:
-    """Yields the tables for resampling, T | m ~ Bin(r, m/p). ``pool`` must be scaled by 2^450 and not truncated."""
+    """Yields the distributions of the number of ones among ``reports`` uniform draws from the flipped labels.
+
+    ``pool`` must be scaled by 2^450 and not truncated.
+    """
     by_share = pmf_by_share(reports, pool.size, (0, pool.size), (0, reports), LOG_SCALE)
     for chunk in pool.chunks():
         others = pool.laws(chunk)
@@ -47,7 +51,7 @@ def resampled(pool: Pool, reports: int) -> Iterator[Rows]:
 
 
 def permuted(pool: Pool) -> Iterator[Rows]:
-    """Yields the tables for a shuffle, which reports every flipped label once: T = m."""
+    """Yields the distributions of the number of reported ones if a shuffler reports every flipped label once."""
     for chunk in pool.chunks():
         others = pool.laws(chunk) * math.exp(LOG_SCALE)
         padding = np.zeros((others.shape[0], 1))
@@ -68,7 +72,7 @@ def coefficients(flip_probability: float, epsilon: float) -> tuple[float, float]
 
 
 def deltas(rows: Rows, flip_probability: float, epsilon: float) -> Floats:
-    """Returns delta(eps) of each row, times 2^900."""
+    """Returns delta at ``epsilon`` for each pair of distributions in ``rows``, scaled by 2^900 like them."""
     keep, lose = coefficients(flip_probability, epsilon)
     if keep <= 0:
         return np.zeros(rows.zero.shape[0])
@@ -92,19 +96,22 @@ def exponentials(rows: Rows, flip_probability: float, delta: float) -> Floats:
 
 
 def worst_delta(pool: Pool, reports: int, epsilon: float) -> float:
-    """Returns delta(eps) of resampling, maximised over label counts and directions, plus at most a few
-    ``pool.tail``."""
+    """Returns delta of resampling for the worst true labels. Truncation adds at most a few times ``pool.tail``."""
     return float(deltas_by_count(pool, reports, epsilon).max())
 
 
 def deltas_by_count(pool: Pool, reports: int, epsilon: float) -> Floats:
-    """Returns delta(eps) of resampling for each label count 0 .. p - 1, in the direction ``add``.
+    """Returns delta of resampling for the victim's label 0 against 1, for each number of other members with label 1.
 
-    Terms that cannot be positive are not evaluated. A(t) > e^eps B(t) needs an M in the window with
-    Bin(r, M/p)(t) > e^eps Bin(r, (M+1)/p)(t), that is t ln((M+1)/M) + eps < (r-t) ln((p-M)/(p-M-1)), hence
-    t/(M+1) + eps < (r-t)/(p-M-1), hence t < (M+1)/p (r - eps (p-M-1)), which is largest at the window's upper end.
-    Below, a t is left out where T < t has probability at most ``tail`` even at the window's lower end. Omitted mass, of
-    M or of T, adds at most (1 - f - e^eps f) times itself to delta.
+    Delta is a sum over the number t of reported ones, and two ranges of t are skipped. Let r be ``reports``, p the
+    number of members, and M the number of other members with flipped label 1.
+
+    Large t contribute nothing. A positive term needs an M with Bin(r, M/p)(t) > e^eps Bin(r, (M+1)/p)(t). This means t
+    ln((M+1)/M) + eps < (r-t) ln((p-M)/(p-M-1)), hence t/(M+1) + eps < (r-t)/(p-M-1), hence t < (M+1)/p (r - eps
+    (p-M-1)). This limit is taken at the largest M, where it is highest.
+
+    Small t are skipped if their total probability is at most ``pool.tail`` even at the smallest M. A truncated
+    probability x, of M or of t, adds at most (1 - f - e^eps f) x to delta.
     """
     p, tail = pool.size, pool.tail
     keep, lose = coefficients(pool.flip_probability, epsilon)

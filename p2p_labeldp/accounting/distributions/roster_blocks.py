@@ -1,18 +1,20 @@
 """Decides for many rosters at once whether each meets its target, with bounds on whole blocks of cases.
 
-``planning`` defines the delta of a roster: the largest one over all pools (p members answer) and all label counts.
-Only NumPy is used, because peers check their roster in processes without SciPy.
+A roster has s members and flip probability f, and needs h answers. ``planning`` defines its delta: the maximum over all
+true labels and all *pools*, which are the sets of p <= s members that answer. Only NumPy is used, because peers check
+their roster in processes without SciPy.
 
-A label count is described by j: j of the other members differ from the rest, who all have the same label. By symmetry
-j <= (p-1)/2, if the rest may be all zeros or all ones. A *block* is all pools first..last with all counts j1..j2. One
-distribution bounds the whole block, because of three facts:
+The true labels are described by a count j: j of the other members differ from the rest, who all have the same label. By
+symmetry j <= (p-1)/2, if the rest may be all zeros or all ones. A *block* is all pools first..last with all counts
+j1..j2. One distribution bounds the whole block, because of three facts:
 
 1. Suppose the learner sees the flipped labels of some members, and which reports are theirs. This never makes the
    hockey-stick divergence smaller. So reveal j - j1 of the members that differ, and others, until ``low`` members with
    j1 differing ones are left. low = first - (j2 - j1) is possible in every case of the block. N ~ Bin(s, low/s) of the
    s requests reach these members.
 2. The more members answer, the more reports arrive. So {at least h reports} is most probable in pool ``last``.
-3. delta grows with N, because leaving out reports is post-processing. So N counts as the next larger *node*.
+3. delta grows with N, because leaving out reports is post-processing. So N is rounded up to the next of a few
+   evaluation points, called *nodes*.
 
     delta(block) <= sum over nodes n of P(previous node < N <= n) P(at least h reports | N = n) delta_{n, low, j1}(eps)
 
@@ -37,7 +39,7 @@ Ints = npt.NDArray[np.int64]
 
 BATCH = 192  # blocks whose arrays are computed together; they stay in the processor's cache
 STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # offsets of the nodes from the first one
-MANY_NODES = 64  # a single case: every N is a node if there are at most this many
+MANY_NODES = 64  # most steps in the number of reports at which a single case is evaluated
 TERMS = 12  # terms of a binomial tail that are summed; a geometric series bounds the rest
 CUT = 1e-4  # mass that can be truncated from each distribution, as a share of the target delta
 FIRST_BLOCKS = ((0, 0, 11), (1, 1, 5), (2, 3, 4), (4, 8, 3), (9, 20, 2), (21, 70, 1), (71, 10**9, 1))
@@ -46,15 +48,15 @@ FIRST_BLOCKS = ((0, 0, 11), (1, 1, 5), (2, 3, 4), (4, 8, 3), (9, 20, 2), (21, 70
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Rosters:
-    """Rosters of two classes with one epsilon. All arrays have shape (n,).
+    """A batch of two-class rosters to check at one epsilon. Each array has one entry per roster.
 
     Args:
-        size: s, at least 2.
-        holding: h, at least 1.
-        flip: f, above 0 and at most 1/2.
-        room: Largest delta that the reports may cost, above 0.
-        epsilon: At least 0.
-        known: Members whose flipped labels the learner knows.
+        size: Number of members, at least 2.
+        holding: Number of members that must get an answer before any peer reports, at least 1.
+        flip: Flip probability, above 0 and at most 1/2.
+        room: Largest allowed delta of the reports, above 0.
+        epsilon: Epsilon at which delta is evaluated, at least 0.
+        known: Number of members whose flipped labels the learner knows.
     """
 
     size: Ints
@@ -66,9 +68,10 @@ class Rosters:
 
 
 def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
-    """Returns, for each roster, a pool size and a label count at which delta exceeds the limit ``rosters.room``.
+    """Searches each roster for a case in which delta exceeds the limit ``rosters.room``.
 
-    The pool size is 0 if the roster meets its limit in every case.
+    Returns two arrays that describe these cases: how many members answer, and how many of them besides the victim have
+    the minority label. The first number is 0 if the roster meets its limit in every case.
     """
     pools, unlike = np.zeros_like(rosters.size), np.zeros_like(rosters.size)
     work = _first_blocks(rosters, lowest_pools(rosters.size, rosters.holding, rosters.room))
@@ -94,16 +97,17 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
 
 
 def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) -> Floats:
-    """Returns a bound on delta for each given pool size, which covers two label counts.
+    """Returns a bound on delta for each given case: a roster, and the number of its members that answer.
 
-    The worse label count is taken separately for each number of reports. This is stricter than taking the worse total,
-    and peers that run earlier versions check their roster this way.
+    The bound covers two data sets: all members besides the victim have the same label, or ``unlike`` of them differ.
+    The worse data set is taken separately for each number of reports. This is stricter than taking the worse total, and
+    peers that run earlier versions check their roster this way.
 
     Args:
-        rosters: The rosters.
-        roster: Index into ``rosters`` for each pool.
-        pool: Number of members that answer, for each pool.
-        unlike: Second label count: how many other members have the minority label. The first label count is 0.
+        rosters: Parameters of all rosters.
+        roster: Index into ``rosters``, for each case.
+        pool: Number of members that answer, for each case.
+        unlike: Number of members with the minority label in the second data set, for each case.
     """
     found = np.empty(len(roster))
     for start in range(0, len(roster), BATCH // 2):
@@ -121,11 +125,11 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
 
 
 def lowest_pools(size: Ints, holding: Ints, room: Floats) -> Ints:
-    """Returns the smallest pool size that must be checked for each roster.
+    """Returns, for each roster, the smallest number of answering members at which delta must be checked.
 
-    Smaller pools yield h answers with probability at most ``room``, so their delta cannot exceed it.
-
-    Chernoff: P(Bin(s, x) >= h) <= exp(-s KL(h/s || x)) for x below h/s.
+    If fewer members answer, the required ``holding`` requests succeed with probability at most ``room``, the allowed
+    delta. Peers report only in that event, so delta cannot exceed ``room``. The probability is bounded by Chernoff:
+    P(Bin(s, x) >= h) <= exp(-s KL(h/s || x)) for x below h/s, with s = ``size`` and h = ``holding``.
     """
     share = holding / size
     low, high = np.zeros(len(size)), share.copy()
@@ -157,7 +161,8 @@ def _first_blocks(rosters: Rosters, lowest: Ints) -> Ints:
 def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
     """Returns, for each block of cases, an upper bound on its delta divided by the delta allowed for its roster.
 
-    A column of ``blocks`` is (roster, first pool size, last pool size, first label count, last label count).
+    A column of ``blocks`` has the roster's index, the smallest and largest number of members that answer, and the
+    smallest and largest number of members with the minority label.
     """
     roster, first, last, least, most = blocks
     unknown = np.maximum(1, first - rosters.known)
@@ -216,9 +221,9 @@ def _nodes(size: Ints, holding: Ints, low: Ints, last: Ints, epsilon: float) -> 
 
 
 def _weights(size: Ints, holding: Ints, low: Ints, last: Ints, nodes: Ints) -> Floats:
-    """Returns the weight in the bound on delta of each number of reports (node), in the shape of ``nodes``.
+    """Returns the probability by which the delta at each number of reports in ``nodes`` is weighted.
 
-    The weight is P(previous node < N <= node) P(at least ``holding`` reports | N = node). N counts the requests that
+    For an entry n, it is P(previous entry < N <= n) P(at least ``holding`` reports | N = n). N counts the requests that
     reach the ``low`` members whose flipped labels the learner does not know.
     """
     logs = log_factorials(int(size.max()))
@@ -261,7 +266,7 @@ def _tails(trials: Ints, probability: Floats, least: Ints) -> Floats:
 
 
 def _half_widths(variance: Floats, cut: Floats) -> Ints:
-    """Returns ``binomial.half_width`` for an array."""
+    """Returns the distances from the mean, rounded up, beyond which Bernstein's bound on a tail is at most ``cut``."""
     log = -np.log(cut)
     widths: Ints = np.ceil(log / 3 + np.sqrt(log * log / 9 + 2 * variance * log)).astype(np.int64)
     return widths
@@ -345,7 +350,7 @@ def _divergences(
 def _window_of_reports(
     low: Ints, distribution: Floats, ones: Ints, middle: Floats, reports: Ints, cut: Floats
 ) -> tuple[Ints, Ints]:
-    """Returns the first and last number of reported ones that is evaluated."""
+    """Returns the range of the number of reports with label 1, without tails of probability about ``cut``."""
     least, most = reports.min(axis=1), reports.max(axis=1)
     spread = (distribution * (ones[:, :-1] + 0.5 - (low * middle)[:, None]) ** 2).sum(axis=1) / low**2
     width = _half_widths(most**2 * spread + most * middle * (1 - middle), cut)

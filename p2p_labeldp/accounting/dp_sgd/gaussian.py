@@ -2,9 +2,9 @@
 
 delta(eps) = Phi(mu/2 - eps/mu) - e^eps Phi(-mu/2 - eps/mu)      (Balle, Wang, ICML 2018, theorem 8)
 
-With s = mu/2 - eps/mu and t = mu/2 + eps/mu, t^2 - s^2 = 2 eps: the second term is the first times erfcx(t/sqrt
-2) / erfcx(-s/sqrt 2), erfcx(x) = e^(x^2) erfc(x), and no exponent of the size of eps is ever formed. Epsilon is found
-by bisection, which returns the upper end of its interval.
+The factor e^eps could overflow, so it is never computed. Let s = mu/2 - eps/mu, t = mu/2 + eps/mu and
+erfcx(x) = e^(x^2) erfc(x). Since t^2 - s^2 = 2 eps, the second term equals the first term times
+erfcx(t/sqrt(2)) / erfcx(-s/sqrt(2)). Epsilon is found by bisection, which returns the upper end of its interval.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ TOLERANCE = 1e-10
 
 
 def delta(mu: float | Reals, epsilon: float) -> Reals:
-    """Returns delta at ``epsilon``, elementwise over ``mu`` > 0."""
+    """Returns delta at ``epsilon`` for each ``mu`` > 0, the sensitivity divided by the noise's standard deviation."""
     means, eps = np.asarray(mu, dtype=np.float64), check_epsilon(epsilon)
     s, t = means / 2 - eps / means, means / 2 + eps / means
     ratio = special.erfcx(t / math.sqrt(2)) / special.erfcx(-s / math.sqrt(2))
@@ -39,7 +39,7 @@ def epsilon(mu: float, delta_: float) -> float:
 
     Args:
         mu: Sensitivity divided by the standard deviation of the noise, above 0.
-        delta_: At least 0 and below 1.
+        delta_: Delta of the guarantee, at least 0 and below 1.
     """
     check_number(mu, "mu", above=0)
     return least_epsilon(lambda eps: float(delta(mu, eps)), check_delta(delta_))
@@ -63,10 +63,10 @@ def least_epsilon(profile: Callable[[float], float], delta_: float) -> float:
 
 
 def largest_mu(epsilon_: float, delta_: float) -> float:
-    """The largest mu, rounded down, whose delta at ``epsilon_`` is within ``delta_``, which is above 0 and below 1.
+    """Returns the largest ratio mu of sensitivity to noise that gives (``epsilon_``, ``delta_``)-privacy.
 
-    Adaptive Gaussian releases compose to one Gaussian release, whose mu^2 is the sum of theirs (Dong, Roth and Su,
-    arXiv 1905.02383, corollary 3.3).
+    The result is rounded down, and ``delta_`` must be in (0, 1). Adaptive Gaussian releases compose to one Gaussian
+    release, whose mu^2 is the sum of theirs (Dong, Roth and Su, arXiv 1905.02383, corollary 3.3).
     """
     check_number(delta_, "delta", above=0, below=1)
     low, high = 0.0, 1.0

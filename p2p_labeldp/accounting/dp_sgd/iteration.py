@@ -43,9 +43,9 @@ class Iteration:
     """Privacy accountant for one pass of noisy projected gradient descent.
 
     Args:
-        steps: n/b, gradient steps, each with its own examples.
-        noise_multiplier: sigma/Delta.
-        noise_only_steps: m, appended without a gradient.
+        steps: Number of gradient steps. Each example is used in only one of them.
+        noise_multiplier: Standard deviation of the noise divided by the sensitivity of a step's gradient.
+        noise_only_steps: Number of extra steps at the end that add noise but no gradient.
 
     Raises:
         ConfigurationError: A number is out of range.
@@ -96,7 +96,10 @@ class Iteration:
         return check_number(alpha, "alpha", above=1) * self.mu(remaining) ** 2 / 2
 
     def random_order_renyi(self, alpha: float) -> float:
-        """Returns the Renyi epsilon for a random order: exp((alpha-1) eps) is at most its mean over the positions."""
+        """Returns a bound on the Renyi epsilon of order ``alpha`` if the examples are secretly shuffled.
+
+        The bound averages exp((alpha - 1) epsilon) over all positions that an example can have.
+        """
         losses = (check_number(alpha, "alpha", above=1) - 1) * alpha * self._means() ** 2 / 2
         return float(special.logsumexp(losses) - math.log(self.steps)) / (alpha - 1)
 

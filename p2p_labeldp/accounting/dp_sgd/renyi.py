@@ -1,14 +1,14 @@
 """Renyi divergences of the Gaussian mechanism on Poisson batches, at orders up to a million.
 
-For an integer order a (Mironov, Talwar, Zhang, "Renyi differential privacy of the sampled Gaussian mechanism", 2019,
-section 3.3; either direction of the pair is bounded)
+Let q be the sampling probability and z the noise multiplier. For an integer order a (Mironov, Talwar, Zhang, "Renyi
+differential privacy of the sampled Gaussian mechanism", 2019, section 3.3; either direction of the pair is bounded)
 
     (a - 1) RDP(a) = log sum over k of C(a, k) (1-q)^(a-k) q^k e^((k^2 - k) / (2 z^2)).
 
 For other orders we compute the equivalent integral, log E (1 - q + q e^((2x - 1) / (2 z^2)))^a over x ~ N(0, z^2), by
 the trapezoidal rule: the integrand is analytic up to |Im x| = pi z^2, so the error falls as e^(-2 pi^2 z^2 / h) with
-the step h. dp-accounting's series for these does not always converge, and its sum for integers is a loop, so its grid
-ends at 1024 and an epsilon below log(1/delta)/1024 is out of its reach.
+the step h. dp-accounting is not used, because its series for fractional orders does not always converge. It also sums
+integer orders in a loop and stops at order 1024, so it cannot prove an epsilon below log(1/delta)/1024.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ def _at_least_0(moment: float) -> float:
 
 
 def divergence(order: float, *, noise_multiplier: float, sampling_probability: float) -> float:
-    """Returns the upper bound on RDP(order) of one step, ``order`` above 1."""
+    """Returns an upper bound on the Renyi divergence of one DP-SGD step, for an ``order`` above 1."""
     if noise_multiplier < LEAST_NOISE:
         return math.inf
     noise_multiplier = min(noise_multiplier, MOST_NOISE)
@@ -87,9 +87,9 @@ def epsilon(*, noise_multiplier: float, sampling_probability: float, steps: int,
 
     Args:
         noise_multiplier: z, standard deviation of the noise divided by the largest norm of one contribution; above 0.
-        sampling_probability: q, above 0 and at most 1.
-        steps: T, at least 1.
-        delta: Above 0 and below 1.
+        sampling_probability: Probability that a participant is in a batch, above 0 and at most 1.
+        steps: Number of steps, at least 1.
+        delta: Delta of the guarantee, above 0 and below 1.
     """
     best = math.inf
     for order in ORDERS:

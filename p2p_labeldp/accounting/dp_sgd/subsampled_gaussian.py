@@ -92,8 +92,7 @@ class SubsampledGaussian:
         return float(step.self_compose(self.steps).get_epsilon_for_delta(left))
 
     def rdp_epsilon(self, delta: float) -> float:
-        """Returns an upper bound on epsilon at ``delta`` if one example is added or removed. Uses Renyi orders up to
-        10^6."""
+        """Bounds epsilon at ``delta`` for adding or removing one example, using Renyi orders up to 10^6."""
         return renyi.epsilon(
             noise_multiplier=self.noise_multiplier,
             sampling_probability=self.sampling_probability,
@@ -103,7 +102,7 @@ class SubsampledGaussian:
 
     @property
     def _interval(self) -> float:
-        reach = 0.5 / self.noise_multiplier**2 + 10.0 / self.noise_multiplier  # ten deviations from the mean loss
+        reach = 0.5 / self.noise_multiplier**2 + 10.0 / self.noise_multiplier  # mean loss + 10 standard deviations
         if reach <= RANGE:
             return INTERVAL * min(1.0, reach)
         coarse = min(reach / POINTS, INTERVAL * math.sqrt(FINE_STEPS / self.steps))
@@ -132,7 +131,8 @@ def noise_for(
 def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     """Returns a noise multiplier at which the decreasing function ``spent`` is 99.8% to 100% of ``epsilon``.
 
-    The multiplier is at least ``LEAST_NOISE``, at which ``spent`` can be lower.
+    ``spent`` maps a noise multiplier to its epsilon. The result is never below ``LEAST_NOISE``, even if that much noise
+    spends less than 99.8%.
 
     Raises:
         ConfigurationError: No multiplier up to 1000 meets the target.

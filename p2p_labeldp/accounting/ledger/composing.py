@@ -3,7 +3,7 @@
 Releases must be independent given the labels: each has random values of its own. Each distribution dominates its
 release for every data set. So their convolution dominates the composition, also if a release was chosen after the
 results of others (Zhu, Dong, Wang 2022, theorem 10). Basic composition adds up the epsilons at equal shares of delta.
-It is used where it gives less: for a tiny delta, and for losses beyond the grid.
+It is used where it gives a smaller epsilon: for a tiny delta, and for losses too large for dp-accounting's grid.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ def _composed(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLos
 
 
 def kinds(releases: Sequence[AnyRelease]) -> list[AnyRelease]:
-    """Replaces each release by its kind: a common bound for all releases that differ only in their clusters."""
+    """Replaces releases that differ only in their clusters by one that bounds them all. Keeps length and order."""
     found: list[AnyRelease] = []
     places = []
     for release in releases:

@@ -23,12 +23,13 @@ Subset: TypeAlias = tuple[int, ...]
 
 @dataclass(frozen=True, kw_only=True, eq=False)
 class History:
-    """Releases and the labels in them. A history never changes, so a refused release leaves no trace.
+    """Immutable record of which labels were in which releases. Adding a release returns a new history.
 
     Args:
         releases: All releases, in their order.
-        unnamed: Sets of releases that can contain the same label, recorded without peer ids. They apply to every peer.
-        of_peer: Further releases of each peer with an id.
+        unnamed: Tuples of indices into ``releases``, for releases recorded without peer ids. Any peer's label can be in
+            all releases of one tuple.
+        of_peer: For each peer id, the indices of the further releases that contain this peer's label.
     """
 
     releases: tuple[AnyRelease, ...] = ()
@@ -104,7 +105,7 @@ class History:
 
 
 def check_peers(peers: Iterable[Hashable]) -> list[Hashable]:
-    """Returns the ids as a list.
+    """Checks that ``peers`` contains distinct peer ids, and returns them as a list.
 
     Raises:
         ConfigurationError: There is no id, or an id is missing or repeated. Each would make epsilon too small.

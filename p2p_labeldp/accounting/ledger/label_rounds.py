@@ -1,4 +1,4 @@
-"""Rounds of flipped labels as a release for the accountant. It extends ``views`` to all clusters together.
+"""Privacy loss of the label protocol over all clusters, in a form that can be composed with other releases.
 
 Clusters are disjoint and a label is in one of them, so the worst cluster counts, not the sum.
 """
@@ -41,11 +41,11 @@ class Members(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     flip_probability: float
     """Probability of a flip, from 0 to (K - 1)/K for K classes."""
     holding_minimum: int | None = None
-    """Minimum number of members that must hold an answer before any reports; None if all members answer."""
+    """Minimum number of members that must get an answer before any peer reports; None if all members answer."""
 
 
 class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="labels"):
-    """One or more rounds with the same flips."""
+    """Release of labels in one or more rounds that all reuse the same flipped labels."""
 
     clusters: tuple[Members, ...]
     """Disjoint clusters."""
@@ -182,7 +182,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return loss_at_epsilon(_binary(cluster), epsilon).delta
 
     def _profile(self, members: Members, colluders: int | None) -> Floats:
-        """Returns the delta at each of ``EPSILONS``."""
+        """Returns one cluster's delta at each of ``EPSILONS``, against the learner and ``colluders`` members."""
         alone = privacy_profile.local(self._classes(members, 1, 1))
         if colluders is None or colluders >= members.size:
             return alone

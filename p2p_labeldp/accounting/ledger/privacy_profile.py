@@ -1,8 +1,8 @@
 """Privacy profiles as arrays, and their privacy loss distributions, for composition by dp-accounting.
 
-The profile of a release is delta(epsilon), its hockey-stick divergence. A bound on all label counts and both directions
-is the largest of many profiles. It is itself the profile of some pair of distributions (Zhu, Dong, Wang, "Optimal
-accounting of differential privacy via characteristic function", 2022, proposition 2), so it can be composed.
+The profile of a release is delta(epsilon), its hockey-stick divergence. A bound for all neighbouring data sets is the
+pointwise maximum of many profiles. This maximum is itself the profile of some pair of distributions (Zhu, Dong, Wang,
+"Optimal accounting of differential privacy via characteristic function", 2022, proposition 2), so it can be composed.
 
 Here a profile is an array of delta at the points of ``EPSILONS``. Profiles of disjoint clusters combine by
 ``np.maximum``. Between two points delta is at most the chord in e^epsilon, since it is convex in it; this is how
@@ -58,14 +58,14 @@ EPSILONS: Floats = (_STEPS * INTERVAL).astype(np.float64)
 
 
 def pure(epsilon: float) -> Floats:
-    """Largest profile of all releases that are epsilon-differentially private: that of randomized response."""
+    """Returns the privacy profile of randomized response, which bounds that of every ``epsilon``-private release."""
     wrong = 1 / (1 + math.exp(min(epsilon, 700.0)))
     found: Floats = np.maximum(0.0, 1 - wrong - np.exp(EPSILONS) * wrong)
     return found
 
 
 def of_pair(pair: Pair) -> Floats:
-    """Returns the profile of two distributions, in the direction left to right."""
+    """Returns the hockey-stick divergence of ``pair.left`` from ``pair.right`` at each of ``EPSILONS``."""
     seen = pair.left > 0
     left, right = pair.left[seen], pair.right[seen]
     with np.errstate(divide="ignore"):
@@ -85,11 +85,11 @@ def is_affordable(cluster: Cluster) -> bool:
 
 @lru_cache(maxsize=1024)
 def of_cluster(cluster: Cluster) -> Floats:
-    """Returns the profile of one cluster of two classes against the learner, over all label counts and both directions.
+    """Returns the privacy profile of a two-class cluster of s members against the learner, for the worst labels.
 
-    Branch and bound splits the label counts into blocks. It optimises for delta = 1/s^2, where the result is nearly
-    exact. The blocks that are left cover all counts, and each bounds the whole profile of its counts. Above
-    ``MOST_VARIANCE`` it is an upper bound, as in ``exact_loss``.
+    Branch and bound splits the possible numbers of true ones into ranges, and bounds the whole profile of each range.
+    The result is the maximum of these bounds. The ranges are chosen to make it nearly exact at delta = 1/s^2. If the
+    variance of the reported ones exceeds ``MOST_VARIANCE``, a looser bound is used, as in ``exact_loss``.
     """
     found = accounted(cluster, MOST_VARIANCE)
     if found is None:
@@ -117,7 +117,7 @@ def of_cluster(cluster: Cluster) -> Floats:
 
 
 def _cover(blocks: list[tuple[int, int]], pool: int) -> list[tuple[int, int]]:
-    """Returns the smallest blocks that cover 0 .. pool - 1 without a gap."""
+    """Selects ranges (low, high) from ``blocks`` that cover 0 .. pool - 1 without a gap, preferring short ones."""
     last: dict[int, int] = {pool: pool}
     for low, high in sorted(blocks, key=lambda block: (-block[0], block[1])):
         if high + 1 in last and low not in last:
@@ -172,7 +172,7 @@ def losses(profile: Floats) -> PrivacyLossDistribution:
     from dp_accounting.pld import pld_pmf
     from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
-    profile = _convex(profile)  # bounds of rosters have small steps
+    profile = _convex(profile)  # the bounds for rosters have small jumps, so they are not quite convex
     size = min(profile.size, int(np.searchsorted(-profile, -_NEGLIGIBLE)) + 1)
     steps, deltas = _STEPS[:size], np.minimum(profile[:size], 1.0)
     mirrored = 1 - np.exp(-steps[1:] * INTERVAL) * (1 - deltas[1:])

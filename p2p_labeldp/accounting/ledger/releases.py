@@ -76,7 +76,7 @@ class Release(msgspec.Struct, frozen=True, kw_only=True, tag_field="release"):
         return None
 
     def describe(self) -> str:
-        """Returns the release in a few words."""
+        """Returns a short description of the release, for messages and tables."""
         raise NotImplementedError  # abstract; a Struct cannot derive from ABC
 
 
@@ -129,7 +129,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return self._responses(view).delta(min(epsilon, LARGEST_COMPOSED))
 
     def _responses(self, view: str) -> Pair:
-        """Distributions of the number of flips in ``times`` randomized responses, which dominate all such releases."""
+        """Returns a dominating pair: the distributions of the number of flips in ``times`` randomized responses."""
         level = self._epsilon_each(view)
         flip = 1 / (1 + math.exp(min(level, 700.0)))
         mean = self.times * flip
@@ -156,7 +156,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
 
 
 class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
-    """Steps of DP-SGD, by a trusted trainer: a model that every adversary sees."""
+    """Release of a model that a trusted party trained with DP-SGD. Every adversary sees the model."""
 
     noise_multiplier: float
     """Standard deviation of the noise divided by the clipping norm."""
@@ -214,7 +214,7 @@ class SeenInPart(Release, frozen=True, kw_only=True):
         return self._seen(view).delta(view, epsilon)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """Losses of the part that the adversary sees."""
+        """Returns the privacy loss distribution of the part of the release that the adversary ``view`` sees."""
         return self._seen(view).losses(view)
 
     def is_exact(self, view: str) -> bool:
@@ -239,10 +239,10 @@ class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
     def of(
         cls, group: Group, *, share_variance: int, norm: float, numbers: int, sampling: float = 1.0, rounds: int = 1
     ) -> Self:
-        """Returns the release of ``rounds`` sums of ``numbers`` integers, which a label moves by at most 2 ``norm``.
+        """Returns the release of ``rounds`` masked sums, each of length ``numbers`` and sensitivity 2 ``norm``.
 
-        The noise is divided by 1 + 10^4 tau. For epsilon >= 0.001 this covers tau, the allowance for discrete noise in
-        ``gaussian_shares``.
+        Discrete noise costs a tiny extra privacy loss tau (see ``gaussian_shares``). Dividing the noise multiplier by
+        1 + 10^4 tau covers this loss for epsilon >= 0.001.
         """
 
         def steps(honest: int) -> NoisySteps:
@@ -266,7 +266,7 @@ class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
 
 
 class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
-    """Rounds of private model updates. The learner sees each report; ``models`` sees the models only."""
+    """Rounds of private model updates. The learner sees each report; the adversary ``models`` sees only the models."""
 
     models: NoisySteps
     """Release of the models. Its noise is relative to the largest norm of a report."""
