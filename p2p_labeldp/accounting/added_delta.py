@@ -34,5 +34,5 @@ def added_delta(
         draws: Number of member selections whose bias is counted; s if None.
     """
     numbers = size * ((size if draws is None else draws) + num_classes - 1)
-    uneven = numbers * INDEX_BIAS * (1 + math.exp(min(epsilon, MAX_EXPONENT)))
-    return uneven + cut_off_delta(size, holding_minimum, flip_probability, epsilon, num_classes)
+    bias = numbers * INDEX_BIAS * (1 + math.exp(min(epsilon, MAX_EXPONENT)))
+    return bias + cut_off_delta(size, holding_minimum, flip_probability, epsilon, num_classes)

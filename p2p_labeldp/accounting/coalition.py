@@ -119,7 +119,11 @@ def delta(coalition: Coalition, epsilon: float) -> float:
         return _resampled(coalition, coalition.cluster_size, coalition.reports, point)
     if coalition.hit == 1:
         return local
-    unseen = _unseen_exactly(coalition, point) if is_exact(coalition) else _unseen_bounded(coalition, point)
+    if is_exact(coalition):
+        unseen = _unseen_exactly(coalition, point)
+    else:  # this bound holds with or without query logs
+        pool, reports, tail_mass = not_hit(coalition)
+        unseen = _resampled(coalition, pool, reports, point) + tail_mass
     return min(local, coalition.hit * local + (1 - coalition.hit) * unseen)
 
 
@@ -135,8 +139,10 @@ def epsilon(coalition: Coalition, delta_target: float) -> float:
         return _bounded_epsilon(coalition, target, local)
     if local == 0 or delta(coalition, 0.0) <= target:
         return 0.0
-    if target == 0 or local == math.inf:
-        return _without_flips(coalition, target) if local == math.inf else local
+    if local == math.inf:
+        return _without_flips(coalition, target)
+    if target == 0:
+        return local
 
     def holds(point: float) -> bool:
         first_term = coalition.hit * coalition.members(1, 1).local_delta(point)  # much faster than the whole sum
@@ -155,24 +161,29 @@ def _bounded_epsilon(coalition: Coalition, target: float, local: float) -> float
     evaluation moves both ends of the search interval. The next e is a secant step towards g(e) = e, or the midpoint if
     the interval shrinks slowly.
     """
-    pool, reports, charged = not_hit(coalition)
+    pool, reports, tail_mass = not_hit(coalition)
     inverse = _inverse(coalition, pool, reports)
 
     def needed(point: float) -> float:
         first = coalition.hit * coalition.members(1, 1).local_delta(point)
-        room = (target - first) / (1 - coalition.hit) - charged
-        return inverse(room) if room > 0 else local
+        remaining_delta = (target - first) / (1 - coalition.hit) - tail_mass
+        return inverse(remaining_delta) if remaining_delta > 0 else local
 
     low, high, point, width = 0.0, local, 0.0, math.inf
     last_point = last_gap = math.nan
     while high - low > PRECISION * high:
-        found = needed(point)
-        gap = found - point
-        low, high = (point, min(high, found)) if gap > 0 else (max(low, found), point)
+        needed_epsilon = needed(point)
+        gap = needed_epsilon - point
+        low, high = (point, min(high, needed_epsilon)) if gap > 0 else (max(low, needed_epsilon), point)
         secant = point - gap * (point - last_point) / (gap - last_gap) if gap != last_gap else math.nan
         slow = high - low > 0.5 * width
         last_point, last_gap, width = point, gap, high - low
-        point = (low + high) / 2 if slow else secant if low < secant < high else high if gap > 0 else low
+        if slow:
+            point = (low + high) / 2
+        elif low < secant < high:
+            point = secant
+        else:
+            point = high if gap > 0 else low
     return high
 
 
@@ -280,17 +291,11 @@ def _hypergeometric(people: int, drawn: int) -> Floats:
     Entry [k, j] is the probability that j = 0 .. drawn sampled members have label 1, if k members have it in total.
     """
     table = np.zeros((people + 1, drawn + 1))
-    whole = math.comb(people, drawn)
+    samples = math.comb(people, drawn)
     for ones in range(people + 1):
         for j in range(min(ones, drawn) + 1):
-            table[ones, j] = math.comb(ones, j) * math.comb(people - ones, drawn - j) / whole
+            table[ones, j] = math.comb(ones, j) * math.comb(people - ones, drawn - j) / samples
     return table
-
-
-def _unseen_bounded(coalition: Coalition, epsilon: float) -> float:
-    """Returns an upper bound on delta given that no colluder selected the victim, with or without query logs."""
-    pool, reports, charged = not_hit(coalition)
-    return _resampled(coalition, pool, reports, epsilon) + charged
 
 
 def not_hit(coalition: Coalition) -> tuple[int, int, float]:

@@ -83,9 +83,11 @@ def fresh_rounds_epsilon(
             field="rounds",
         )
     if count >= MANY_ROUNDS or not privacy_profile.is_affordable(cluster):
-        each = privacy_profile.losses(privacy_profile.of_cluster(cluster))
-        left = target - count * CONVOLUTION_ERROR
-        return min(basic, float(each.self_compose(count).get_epsilon_for_delta(left))) if left > 0 else basic
+        one_round = privacy_profile.losses(privacy_profile.of_cluster(cluster))
+        remaining = target - count * CONVOLUTION_ERROR
+        if remaining <= 0:
+            return basic
+        return min(basic, float(one_round.self_compose(count).get_epsilon_for_delta(remaining)))
     interval = min(INTERVAL, INTERVAL * basic)
 
     def evaluate(low: int, high: int, fine: bool, floor: float) -> tuple[float, int]:
@@ -154,8 +156,8 @@ def _losses(pair: Pair, interval: float) -> Any:
     """Returns dp-accounting's distribution of ln(left/right) under ``left``, losses rounded up."""
     from dp_accounting.pld import pld_pmf
 
-    seen = pair.left > 0
-    left, right = pair.left[seen], pair.right[seen]
+    support = pair.left > 0
+    left, right = pair.left[support], pair.right[support]
     with np.errstate(divide="ignore"):
         losses = np.log(left) - np.log(right)
     infinite = ~np.isfinite(losses)

@@ -39,11 +39,11 @@ def least_flips(size: Ints, holding: Ints, *, delta: Floats, epsilon: float, mos
     """
     search = _Search(size, holding, delta, epsilon, most)
     indices = np.arange(len(size))
-    some = np.unique(np.linspace(0, len(indices) - 1, FAR).astype(np.int64))
-    search.solve(some, wide=True)
-    if len(indices) > len(some):
-        search.interpolate(some)
-        search.solve(np.setdiff1d(indices, some), wide=False)
+    anchors = np.unique(np.linspace(0, len(indices) - 1, FAR).astype(np.int64))
+    search.solve(anchors, wide=True)
+    if len(indices) > len(anchors):
+        search.interpolate(anchors)
+        search.solve(np.setdiff1d(indices, anchors), wide=False)
     return numbers(search.holds)
 
 
@@ -63,18 +63,17 @@ class _Search:
 
     def interpolate(self, solved: Ints) -> None:
         """Sets the starting guesses of all roster sizes by interpolating the results at the indices ``solved``."""
-        at = np.log(self._size)
-        self._guess = np.interp(at, at[solved], np.log(numbers(self.holds[solved])))
-        self._pool = np.rint(np.interp(at, at[solved], self._pool[solved] / self._size[solved]) * self._size).astype(
-            int
-        )
-        self._slope = np.interp(at, at[solved], self._slope[solved])
+        log_size = np.log(self._size)
+        self._guess = np.interp(log_size, log_size[solved], np.log(numbers(self.holds[solved])))
+        pool_share = np.interp(log_size, log_size[solved], self._pool[solved] / self._size[solved])
+        self._pool = np.rint(pool_share * self._size).astype(int)
+        self._slope = np.interp(log_size, log_size[solved], self._slope[solved])
 
     def solve(self, chosen: Ints, *, wide: bool) -> None:
         """Finds the smallest sufficient flip probability for each roster whose index is in ``chosen``."""
         reach = np.maximum(1, (self._size - self._lowest) // 14)
         while len(chosen):
-            held = self.holds[chosen].copy()
+            previous = self.holds[chosen].copy()
             self._solve_hardest(chosen, reach, wide=wide)
             flip = numbers(self.holds[chosen])
             room = np.maximum(self._delta[chosen] - self._added(chosen, flip), 1e-300)
@@ -83,7 +82,7 @@ class _Search:
             chosen = chosen[failed]
             self._pool[chosen], self._unlike[chosen] = pools[failed], np.maximum(1, unlike[failed])
             self.fails[chosen] = self.holds[chosen]
-            self.holds[chosen] = held[failed]
+            self.holds[chosen] = previous[failed]
             wide, reach = False, np.ones_like(reach)
 
     def _rosters(self, chosen: Ints, flip: Floats, room: Floats) -> Rosters:
@@ -102,14 +101,14 @@ class _Search:
         """
         chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
         last_log, last_gap = np.full((2, len(self._slope)), np.nan)
-        turn = 0
+        iteration = 0
         while len(chosen):
             step = steps(np.exp(self._guess[chosen]))
-            if turn > BISECT:
+            if iteration > BISECT:
                 step = (self.fails[chosen] + self.holds[chosen]) // 2
             step = np.clip(step, self.fails[chosen] + 1, self.holds[chosen] - 1)
             flip = numbers(step)
-            gap = self._gap(chosen, flip, reach[chosen], wide=wide and not turn)
+            gap = self._gap(chosen, flip, reach[chosen], wide=wide and not iteration)
             self.fails[chosen] = np.where(gap > 0, step, self.fails[chosen])
             self.holds[chosen] = np.where(gap > 0, self.holds[chosen], step)
             log = np.log(flip)
@@ -120,7 +119,7 @@ class _Search:
             self._guess[chosen] = log - np.clip(gap / self._slope[chosen], -LONGEST, LONGEST)
             last_log[chosen], last_gap[chosen] = log, gap
             reach[chosen] = np.maximum(1, reach[chosen] // 2)
-            turn += 1
+            iteration += 1
             chosen = chosen[self.holds[chosen] - self.fails[chosen] > 1]
 
     def _gap(self, chosen: Ints, flip: Floats, reach: Ints, *, wide: bool) -> Floats:
@@ -134,11 +133,11 @@ class _Search:
             pools = lowest + ((size - lowest) * WIDE).astype(np.int64)
         else:
             pools = np.clip(self._pool[chosen, None] + reach[:, None] * np.array([0, -1, 1]), lowest, size)
-        place = np.repeat(np.arange(len(chosen)), pools.shape[1])
-        rosters, unlike = self._rosters(chosen, flip, self._delta[chosen]), self._unlike[chosen][place]
-        found = roster_blocks.deltas_of_pools(rosters, place, pools.ravel(), unlike).reshape(pools.shape)
-        best = found.argmax(axis=1)[:, None]
+        roster = np.repeat(np.arange(len(chosen)), pools.shape[1])
+        rosters, unlike = self._rosters(chosen, flip, self._delta[chosen]), self._unlike[chosen][roster]
+        deltas = roster_blocks.deltas_of_pools(rosters, roster, pools.ravel(), unlike).reshape(pools.shape)
+        best = deltas.argmax(axis=1)[:, None]
         self._pool[chosen] = np.take_along_axis(pools, best, axis=1)[:, 0]
-        worst = np.take_along_axis(found, best, axis=1)[:, 0] + self._added(chosen, flip)
+        worst = np.take_along_axis(deltas, best, axis=1)[:, 0] + self._added(chosen, flip)
         gap: Floats = np.log(np.maximum(worst, 1e-300) / self._delta[chosen])
         return gap

@@ -129,7 +129,7 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
     """
     mean = others * hiding
     first, last = window(others, mean, mean, mean * (1 - min(1.0, hiding)), TAIL)
-    widest = np.ptp(window(last, last / 2, last / 2, last / 4, TAIL)) + 2
+    widest = np.ptp(_likely_range(last, 0.5)) + 2
     if (last - first + 1) * widest > MAX_OUTCOMES:
         raise ConfigurationError(
             f"{others + 1} given; the shuffle bound needs too much memory at this flip probability;"
@@ -139,7 +139,7 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
     weights = pmf(others, min(1.0, hiding), first, last) * mass
     left, right = [], []
     for n, weight in zip(range(first, last + 1), weights, strict=True):
-        ones = pmf(n, 0.5, *window(n, n / 2, n / 2, n / 4, TAIL)) * weight
+        ones = pmf(n, 0.5, *_likely_range(n, 0.5)) * weight
         zero, one = np.append(ones, 0.0), np.append(0.0, ones)
         left.append((1 - flip) * zero + flip * one)
         right.append(flip * zero + (1 - flip) * one)
@@ -156,8 +156,7 @@ def resampled_bound(classes: Classes) -> Pair:
     r = s if classes.reports is None else classes.reports
     left, right = [], []
     hiding = min(1.0, 2 * q)
-    mean = (s - 1) * hiding
-    first, last = window(s - 1, mean, mean, mean * (1 - hiding), TAIL)
+    first, last = _likely_range(s - 1, hiding)
     if min(last + 1, 2 * half_width(last / 4, TAIL)) * r * (last + 1) / s > MAX_TABLE:
         return shuffled(classes)
     weights = pmf(s - 1, hiding, first, last)
@@ -166,9 +165,8 @@ def resampled_bound(classes: Classes) -> Pair:
         high = min(low + width - 1, last)
         weight = float(weights[low - first : high - first + 1].sum())
         cells = _report_cells(r, (high + 1) / s, max(1, width // 4))
-        for (_, probability), (zero, one) in zip(
-            cells, _reported_ones(low, [reports for reports, _ in cells]), strict=True
-        ):
+        given_bit = _reported_ones(low, [reports for reports, _ in cells])
+        for (_, probability), (zero, one) in zip(cells, given_bit, strict=True):
             scale = weight * probability * classes.pair_mass
             left.append(((1 - flip) * zero + flip * one) * scale)
             right.append((flip * zero + (1 - flip) * one) * scale)
@@ -184,14 +182,12 @@ def three_categories(classes: Classes) -> Pair:
     s, q, flip, mass = classes.cluster_size, classes.other, classes.pair_flip, classes.pair_mass
     r = s if classes.reports is None else classes.reports
     hiding = min(1.0, 2 * q)
-    mean = (s - 1) * hiding
-    first, last = window(s - 1, mean, mean, mean * (1 - hiding), TAIL)
+    first, last = _likely_range(s - 1, hiding)
     distribution = np.zeros((2, r + 1, r + 1))
     for n, weight in zip(range(first, last + 1), pmf(s - 1, hiding, first, last), strict=True):
         cells = _report_cells(r, (n + 1) / s, 1)
-        for (reports, probability), (zero, one) in zip(
-            cells, _reported_ones(n, [top for top, _ in cells]), strict=True
-        ):
+        given_bit = _reported_ones(n, [reports for reports, _ in cells])
+        for (reports, probability), (zero, one) in zip(cells, given_bit, strict=True):
             distribution[0, reports, : reports + 1] += weight * probability * mass * ((1 - flip) * zero + flip * one)
             distribution[1, reports, : reports + 1] += weight * probability * mass * (flip * zero + (1 - flip) * one)
         if mass < 1:  # the victim output a third label, so only the n others output a or b
@@ -202,6 +198,12 @@ def three_categories(classes: Classes) -> Pair:
     return Pair(left=distribution[0], right=distribution[1], omitted=6 * TAIL)
 
 
+def _likely_range(trials: int, probability: float) -> tuple[int, int]:
+    """Returns the range of Bin(trials, probability) without its two tails of probability at most ``TAIL``."""
+    mean = trials * probability
+    return window(trials, mean, mean, mean * (1 - probability), TAIL)
+
+
 def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
     """Yields the distribution of the number of ones in N draws from ``n`` fair bits and the victim's bit.
 
@@ -209,7 +211,7 @@ def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]
     bits is 1, then P_{N+1}(t) = (1-x) P_N(t) + x P_N(t-1). This update is an order of magnitude cheaper than
     recomputing.
     """
-    first, last = window(n, n / 2, n / 2, n / 4, TAIL)
+    first, last = _likely_range(n, 0.5)
     bits = pmf(n, 0.5, first, last)
     share = np.arange(first, last + 2)[:, None] / (n + 1)
     table = np.zeros((share.size, reports[-1] + 1))
@@ -233,8 +235,7 @@ def _without_victim(n: int, reports: int) -> Floats:
 
 def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:
     """Splits Bin(r, share) into intervals of ``width`` values. Returns their (upper end, probability), ascending."""
-    mean = r * min(1.0, share)
-    first, last = window(r, mean, mean, mean * (1 - min(1.0, share)), TAIL)
+    first, last = _likely_range(r, min(1.0, share))
     distribution = pmf(r, min(1.0, share), first, last)
     return [
         (first + min(start + width, distribution.size) - 1, float(distribution[start : start + width].sum()))

@@ -87,10 +87,10 @@ class _BitSums:
 
     def divergences(self, wrong: float, exp_epsilon: float) -> tuple[Floats, float]:
         """Returns the hockey-stick divergence for each number of reports in ``tops``, and for unlimited reports."""
-        whole = float(_divergence(*self.sums, wrong, exp_epsilon))
+        unlimited = float(_divergence(*self.sums, wrong, exp_epsilon))
         if not self.tops.size:
-            return np.zeros(0), whole
-        return np.minimum(_divergence(*self.laws, wrong, exp_epsilon), whole), whole
+            return np.zeros(0), unlimited
+        return np.minimum(_divergence(*self.laws, wrong, exp_epsilon), unlimited), unlimited
 
 
 def _divergence(zero: Floats, one: Floats, wrong: float, exp_epsilon: float) -> Floats:
@@ -113,8 +113,8 @@ def _bit_sums(n: int) -> _BitSums:
     heavy = np.flatnonzero(bits > TAIL / (n + 1))
     zero = _reported(tops, heavy / (n + 1), bits[heavy])
     # With the victim's bit 1, T is distributed as N - T with its bit 0: all bits are flipped.
-    place = tops[:, None] - np.arange(zero.shape[1])
-    one = np.where(place >= 0, np.take_along_axis(zero, np.maximum(place, 0), axis=1), 0.0)
+    index = tops[:, None] - np.arange(zero.shape[1])
+    one = np.where(index >= 0, np.take_along_axis(zero, np.maximum(index, 0), axis=1), 0.0)
     return _BitSums(sums, tops, (zero, one))
 
 
@@ -161,9 +161,9 @@ class ClassRoster:
         bounds = _pool_bounds(self, flip_probability, epsilon)
         if bounds.local <= delta:
             return None
-        room = (delta - bounds.added - self.hit * bounds.local) / (1 - self.hit)
-        bound, pool = self._worst(bounds, room)
-        return pool if bound > room else None
+        allowed = (delta - bounds.added - self.hit * bounds.local) / (1 - self.hit)
+        bound, pool = self._worst(bounds, allowed)
+        return pool if bound > allowed else None
 
     def excess(self, pool: int, flip_probability: float, epsilon: float, delta: float) -> float:
         """Returns ln(bound on delta / ``delta``) if ``pool`` members answer; -inf if flipping alone is enough."""
@@ -224,16 +224,16 @@ class _PoolBounds:
         probability that enough requests are answered.
         """
         reports = list(self._reports(last))
-        held = math.fsum(weight for _, weight in reports) + TAIL
-        if held * self.local <= 2 * TAIL:
-            return held * self.local
+        enough_answers = math.fsum(weight for _, weight in reports) + TAIL
+        if enough_answers * self.local <= 2 * TAIL:
+            return enough_answers * self.local
         least, most = (max(1, pool - 2 * self._roster.colluders) - 1 for pool in (first, last))
         low, high, weights = self._fair_bit_cells(least, most)
         by_cell = self._means(low, np.minimum(1.0, (high + 1) / first), reports)
         if first < last:
             by_cell = np.maximum.accumulate(by_cell[::-1])[::-1]
-        found = self._mass * float(by_cell @ weights) * (1 + ROUNDING) + 6 * TAIL + SUMS * self.local
-        return min(found, held * self.local)
+        delta = self._mass * float(by_cell @ weights) * (1 + ROUNDING) + 6 * TAIL + SUMS * self.local
+        return min(delta, enough_answers * self.local)
 
     def _reports(self, pool: int) -> Iterator[tuple[int, float]]:
         """Groups the possible numbers of reports into intervals, and yields (upper end, probability) for each.
@@ -262,9 +262,9 @@ class _PoolBounds:
         bottom = max(0, math.floor(least * self._hiding - half_width(least * spread, TAIL)))
         top = min(most, math.ceil(most * self._hiding + half_width(most * spread, TAIL)))
         grid = _grid()
-        place = int(np.searchsorted(grid, bottom, side="right")) - 1
-        starts = grid[place : int(np.searchsorted(grid, top, side="right"))]
-        ends = np.minimum(grid[place + 1 : place + 1 + starts.size] - 1, top)
+        index = int(np.searchsorted(grid, bottom, side="right")) - 1
+        starts = grid[index : int(np.searchsorted(grid, top, side="right"))]
+        ends = np.minimum(grid[index + 1 : index + 1 + starts.size] - 1, top)
         distribution = np.zeros(int(ends[-1]) - int(starts[0]) + 1)
         reach = min(least, int(ends[-1]))
         distribution[: reach - int(starts[0]) + 1] = pmf(least, self._hiding, int(starts[0]), reach)
@@ -276,14 +276,14 @@ class _PoolBounds:
         Of r reports, Bin(r, share) come from these members or the victim. The expectation over this number is summed
         over the (r, weight) pairs in ``reports``.
         """
-        tops, values, whole = self._table(low)
-        means = whole * math.fsum(weight for _, weight in reports)
+        tops, values, unlimited = self._table(low)
+        means = unlimited * math.fsum(weight for _, weight in reports)
         exact = len(tops)
         if exact:
             below, total = _cumulated(reports, shares[:exact], tops)
             within = np.maximum(np.diff(below, axis=1, prepend=0.0), 0.0)
             above = np.maximum(total - below[:, -1], 0.0)
-            means[:exact] = (within * values).sum(axis=1) + above * whole[:exact]
+            means[:exact] = (within * values).sum(axis=1) + above * unlimited[:exact]
         return means
 
     def _table(self, low: npt.NDArray[np.int64]) -> tuple[npt.NDArray[np.int64], Floats, Floats]:
@@ -300,11 +300,11 @@ class _PoolBounds:
             rows = [(_bit_sums(n).tops, self._divergences[n][0]) for n in low[low <= LARGEST_N].tolist()]
             tops = np.empty((len(rows), max((row.size for row, _ in rows), default=0)), dtype=np.int64)
             values = np.empty(tops.shape)
-            for place, (row, divergences) in enumerate(rows):
-                tops[place, : row.size], tops[place, row.size :] = row, row[-1]
-                values[place, : row.size], values[place, row.size :] = divergences, divergences[-1]
-            whole = np.array([self._divergences[n][1] for n in low.tolist()])
-            self._tables[key] = tops, values, whole
+            for index, (row, divergences) in enumerate(rows):
+                tops[index, : row.size], tops[index, row.size :] = row, row[-1]
+                values[index, : row.size], values[index, row.size :] = divergences, divergences[-1]
+            unlimited = np.array([self._divergences[n][1] for n in low.tolist()])
+            self._tables[key] = tops, values, unlimited
         return self._tables[key]
 
 

@@ -248,8 +248,9 @@ def plan_rosters(
     flips = {key: flip for key in keys.values() if (flip := _plans.get(key)) is not None}
     missing = sorted(key for key in keys.values() if key not in flips)
     if missing:
-        together = [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]
-        flips |= dict(zip(together, _flips_of_two_classes(together, target), strict=True)) if together else {}
+        batch = [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]
+        if batch:
+            flips.update(zip(batch, _flips_of_two_classes(batch, target), strict=True))
         for key in missing:
             if key not in flips:
                 size, holding = key[:2]
@@ -301,10 +302,10 @@ def least_roster_flip(
         colluders: Number of members that follow the protocol and pass what they see to the learner.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
     """
-    roster, room = _roster(size, holding_minimum, colluders, num_classes), delta * (1 - MARGIN)
+    roster, allowed = _roster(size, holding_minimum, colluders, num_classes), delta * (1 - MARGIN)
     if isinstance(roster, ClassRoster):
-        return pool_search.least_flip(roster, epsilon, room)
-    return least_flip(lambda f: roster.fits(f, epsilon, room))
+        return pool_search.least_flip(roster, epsilon, allowed)
+    return least_flip(lambda f: roster.fits(f, epsilon, allowed))
 
 
 def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:

@@ -97,17 +97,19 @@ def _least_step(
     """
     fails, most = between
     while True:
-        holds, slope, last, turn = most, FIRST_SLOPE, (math.nan, math.nan), 0
+        holds, slope, iteration = most, FIRST_SLOPE, 0
+        last_log = last_gap = math.nan
         while holds - fails > 1:
             step = min(max(step_of(guess), fails + 1), holds - 1)
-            place = math.log(value(step)), excess(value(step), pool)
-            fails, holds = (step, holds) if place[1] > 0 else (fails, step)
-            if place[0] != last[0]:
-                found = (place[1] - last[1]) / (place[0] - last[0])
-                slope = found if -math.inf < found < 0 else slope
-            turn, last = turn + 1, place
-            guess = math.exp(place[0] - min(max(place[1] / slope, -LONGEST), LONGEST))
-            if not value(fails) < guess < value(holds) or (turn > SECANTS and turn % 2):
+            log, gap = math.log(value(step)), excess(value(step), pool)
+            fails, holds = (step, holds) if gap > 0 else (fails, step)
+            if log != last_log:
+                secant = (gap - last_gap) / (log - last_log)
+                slope = secant if -math.inf < secant < 0 else slope
+            last_log, last_gap = log, gap
+            iteration += 1
+            guess = math.exp(log - min(max(gap / slope, -LONGEST), LONGEST))
+            if not value(fails) < guess < value(holds) or (iteration > SECANTS and iteration % 2):
                 guess = value((fails + holds) // 2)
         if holds == most:
             return holds

@@ -74,11 +74,11 @@ def pass_probability(size: int, holding_minimum: int, reachable: npt.ArrayLike) 
     others = np.asarray(reachable, dtype=float) - 1
     not_ready = np.minimum(size - holding_minimum, size - 1 - others)
     probes = number_of_probes(size, holding_minimum)
-    found = np.zeros_like(others)
+    probability = np.zeros_like(others)
     for silent in range(min(tolerated_silence(size, holding_minimum), probes) + 1):
         ways = math.comb(probes, silent) * _falling(others, probes - silent) * _falling(not_ready, silent)
-        found += ways / _falling(np.float64(size - 1), probes)
-    passed: Floats = np.minimum(found, 1.0)
+        probability += ways / _falling(np.float64(size - 1), probes)
+    passed: Floats = np.minimum(probability, 1.0)
     return passed
 
 

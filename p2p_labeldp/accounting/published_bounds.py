@@ -49,11 +49,8 @@ def gaussian_epsilon(*, cluster_size: int, flip_probability: float, delta: float
     For s members and flip probability f, the ratio of sensitivity to noise is mu = (1-2f)/sqrt(2 s f (1-f)), and
     delta(eps) = Phi(mu/2 - eps/mu) - e^eps Phi(-mu/2 - eps/mu) (Balle, Wang 2018).
     """
-    size, f, target = (
-        check_count(cluster_size, "cluster_size"),
-        check_flip(flip_probability),
-        check_delta(delta),
-    )
+    size = check_count(cluster_size, "cluster_size")
+    f, target = check_flip(flip_probability), check_delta(delta)
     if f == 0.5:
         return 0.0
     if f == 0 or target == 0:

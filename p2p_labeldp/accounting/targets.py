@@ -5,7 +5,6 @@ By default, a plan assumes that all members answer. With a tolerated loss, ``pla
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 
 from p2p_labeldp.accounting import cluster, coalition, planning
@@ -68,22 +67,22 @@ def plan(
     """
     size = check_count(cluster_size, "cluster_size")
     target = check_target(target_epsilon)
-    at = planning.roster_delta(size) if delta is None else check_delta(delta)
+    target_delta = planning.roster_delta(size) if delta is None else check_delta(delta)
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
-    planner = _Planner(size, check_classes(num_classes), holding, at)
+    planner = _Planner(size, check_classes(num_classes), holding, target_delta)
     flips = {LEARNER: planner.flip_for(0, target)}
     with_colluders = target if coalition_target is None else check_target(coalition_target, "coalition_target")
     if check_count(colluders, "colluders", least=0):
         flips[COALITION] = planner.flip_for(colluders, with_colluders)
     if local_target is not None:
-        least = check_target(local_target, "local_target")
-        flips[LOCAL] = planning.least_flip(lambda f: local_epsilon(f, num_classes) <= least, num_classes)
+        local_limit = check_target(local_target, "local_target")
+        flips[LOCAL] = planning.least_flip(lambda f: local_epsilon(f, num_classes) <= local_limit, num_classes)
     binding = max(flips, key=lambda name: flips[name])
     flip = flips[binding]
     return Plan(
         flip_probability=flip,
         epsilon=planner.epsilon(colluders, flip),
-        delta=at,
+        delta=target_delta,
         local_epsilon=local_epsilon(flip, num_classes),
         binding=binding,
         holding_minimum=holding,
@@ -105,7 +104,8 @@ class _Planner:
                 self.size, self._holding_minimum, target, self.delta, colluders, num_classes=self.num_classes
             )
         else:
-            flip = planning.least_flip(self._holds(colluders, target))
+            allowed = self.delta * (1 - planning.MARGIN)  # the search compares delta, which is faster than epsilon
+            flip = planning.least_flip(lambda f: coalition.delta(self._coalition(colluders, f), target) <= allowed)
         while self.epsilon(colluders, flip) > target:  # epsilon is rounded up, which can cost a step or two
             flip = planning.next_flip(flip, self.num_classes)
         return flip
@@ -115,8 +115,7 @@ class _Planner:
             return planning.roster_epsilon(
                 self.size, self._holding_minimum, flip, self.delta, colluders, num_classes=self.num_classes
             )
-        with_colluders = Coalition(cluster_size=self.size, colluders=colluders, flip_probability=flip)
-        return coalition.epsilon(with_colluders, self.delta)
+        return coalition.epsilon(self._coalition(colluders, flip), self.delta)
 
     @property
     def _as_roster(self) -> bool:
@@ -126,14 +125,8 @@ class _Planner:
     def _holding_minimum(self) -> int:
         return self.size if self.holding is None else self.holding
 
-    def _holds(self, colluders: int, target: float) -> Callable[[float], bool]:
-        """Returns a test whether a flip probability meets the target. It computes delta, which is faster than eps."""
-        room, size = self.delta * (1 - planning.MARGIN), self.size
-        if colluders:
-            return lambda f: (
-                coalition.delta(Coalition(cluster_size=size, colluders=colluders, flip_probability=f), target) <= room
-            )
-        return lambda f: cluster.profile(cluster_size=size, flip_probability=f, epsilons=[target])[0].delta <= room
+    def _coalition(self, colluders: int, flip: float) -> Coalition:
+        return Coalition(cluster_size=self.size, colluders=colluders, flip_probability=flip)
 
 
 def least_size(*, flip_probability: float, target_epsilon: float, delta: float | None = None, most: int = 10**6) -> int:
@@ -157,8 +150,8 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
     def holds(size: int) -> bool:
         if size == 1 and fixed is None:  # 1/s^2 = 1 says nothing
             return False
-        at = planning.roster_delta(size) if fixed is None else fixed
-        return cluster.epsilon(cluster_size=size, flip_probability=f, delta=at) <= target
+        target_delta = planning.roster_delta(size) if fixed is None else fixed
+        return cluster.epsilon(cluster_size=size, flip_probability=f, delta=target_delta) <= target
 
     high = check_count(most, "most")
     if local_epsilon(f) <= target:  # whatever the size

@@ -68,10 +68,8 @@ class TwoClassRoster:
         if self.size > EXACT_SIZE:
             return self._least_that_fits(flip_probability, epsilon, local)
         worst = self.worst_pool(flip_probability, epsilon)
-        return min(
-            local,
-            self.hit * local + (1 - self.hit) * worst + added_delta(self.size, self.holding, flip_probability, epsilon),
-        )
+        added = added_delta(self.size, self.holding, flip_probability, epsilon)
+        return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
     def _least_that_fits(self, flip_probability: float, epsilon: float, local: float) -> float:
         usual = 1 / self.size**2
@@ -96,11 +94,11 @@ class TwoClassRoster:
         local = local_delta(flip_probability, epsilon)
         lowest = roster_blocks.lowest_pools(np.array([self.size]), np.array([self.holding]), np.array([rare]))
         unknown = max(1, int(lowest[0]) - 2 * self.colluders)
-        spread = unknown * (1 - unknown / self.size)
-        reports = min(self.size, math.ceil(unknown + half_width(spread, rare)))
+        variance = unknown * (1 - unknown / self.size)
+        reports = min(self.size, math.ceil(unknown + half_width(variance, rare)))
         cluster = Cluster(pool=unknown, reports=reports, flip_probability=flip_probability)
-        uneven = self.size**2 * INDEX_BIAS
-        worst = loss_at_epsilon(cluster, max(0.0, epsilon - 2 * uneven)).delta * (1 + uneven) + 2 * rare
+        bias = self.size**2 * INDEX_BIAS
+        worst = loss_at_epsilon(cluster, max(0.0, epsilon - 2 * bias)).delta * (1 + bias) + 2 * rare
         added = added_delta(self.size, self.holding, flip_probability, epsilon, draws=0)
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
@@ -128,32 +126,32 @@ def fit_together(
     rosters: Sequence[TwoClassRoster], flips: Sequence[float], epsilon: float, deltas: Sequence[float]
 ) -> list[bool]:
     """Returns whether each roster meets ``epsilon`` at its delta. All need the same number of colluders."""
-    fits, room = [False] * len(rosters), [0.0] * len(rosters)
+    fits, allowed = [False] * len(rosters), [0.0] * len(rosters)
     blocks = []
     for i, (roster, flip, delta) in enumerate(zip(rosters, flips, deltas, strict=True)):
         local = local_delta(flip, epsilon)
         added = added_delta(roster.size, roster.holding, flip, epsilon)
-        room[i] = (delta - added - roster.hit * local) / (1 - roster.hit)
+        allowed[i] = (delta - added - roster.hit * local) / (1 - roster.hit)
         if local <= delta:
             fits[i] = True
         elif roster.size > LARGEST_BLOCKS:
             fits[i] = delta > 0 and roster.bound(flip, epsilon, RARE * delta) <= delta
-        elif room[i] > 0:
-            imprecise = roster_blocks.rounding(np.array([roster.size]))[0] > PRECISE * room[i]
+        elif allowed[i] > 0:
+            imprecise = roster_blocks.rounding(np.array([roster.size]))[0] > PRECISE * allowed[i]
             if imprecise and roster.size <= EXACT_SIZE:
-                fits[i] = roster.worst_pool(flip, epsilon) <= room[i]
+                fits[i] = roster.worst_pool(flip, epsilon) <= allowed[i]
             else:
                 blocks.append(i)
     if blocks:
-        question = roster_blocks.Rosters(
+        batch = roster_blocks.Rosters(
             size=np.array([rosters[i].size for i in blocks]),
             holding=np.array([rosters[i].holding for i in blocks]),
             flip=np.array([flips[i] for i in blocks]),
-            room=np.array([room[i] for i in blocks]),
+            room=np.array([allowed[i] for i in blocks]),
             epsilon=min(epsilon, MAX_EXPONENT),
             known=2 * rosters[0].colluders,
         )
-        for i, pool in zip(blocks, roster_blocks.first_failures(question)[0].tolist(), strict=True):
+        for i, pool in zip(blocks, roster_blocks.first_failures(batch)[0].tolist(), strict=True):
             fits[i] = pool == 0
     return fits
 
@@ -183,8 +181,8 @@ class _AnsweringPool:
         reports = self._widest_gap()
         if reports is None:
             return False
-        found = deltas_by_count(self._pool, reports, self._epsilon) if reports else np.zeros(self._pool.size)
-        self._known[reports] = found
+        deltas = deltas_by_count(self._pool, reports, self._epsilon) if reports else np.zeros(self._pool.size)
+        self._known[reports] = deltas
         self.lower, self.upper = self._bounds()
         return True
 

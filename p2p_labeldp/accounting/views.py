@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
 from p2p_labeldp.accounting import cluster, coalition, composition, multiclass, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
@@ -69,16 +70,16 @@ def views(
     if exchange not in (RESAMPLE, PERMUTE):
         raise ConfigurationError(f"{exchange} given; {RESAMPLE} or {PERMUTE} is possible", field="exchange")
     count = check_count(rounds, "rounds")
-    at = roster_delta(size) if delta is None else check_delta(delta)
+    learner_delta = roster_delta(size) if delta is None else check_delta(delta)
     local = local_epsilon(f, num_classes) * (count if fresh else 1)
     release = _Release(size, f, exchange, num_classes, reports, count, fresh and count > 1)
-    stated = [release.learner(at)]
+    guarantees = [release.learner(learner_delta)]
     for coalition_size in sorted(set(colluders)):
         if 0 < check_count(coalition_size, "colluders", least=0) < size:
-            stated.append(release.coalition(coalition_size, at if delta is not None else None))
-    stated.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
-    stated.append(Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD))
-    return stated
+            guarantees.append(release.coalition(coalition_size, learner_delta if delta is not None else None))
+    guarantees.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
+    guarantees.append(Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD))
+    return guarantees
 
 
 def roster_views(
@@ -96,21 +97,18 @@ def roster_views(
         alone = target_epsilon
     else:
         alone = roster_epsilon(size, holding, f, plan.delta, num_classes=classes)
-    stated = [Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))]
+    guarantees = [Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))]
     for coalition_size in sorted(set(colluders)):
         if 0 < check_count(coalition_size, "colluders", least=0) < size:
             hit = 1 - (1 - 1 / size) ** coalition_size
-            at = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
-            found = roster_epsilon(size, holding, f, at, coalition_size, num_classes=classes)
-            stated.append(
-                Guarantee(
-                    view=f"learner+{coalition_size}", epsilon=found, delta=at, method="bound: coalition in the roster"
-                )
-            )
+            delta = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
+            epsilon = roster_epsilon(size, holding, f, delta, coalition_size, num_classes=classes)
+            method = "bound: coalition in the roster"
+            guarantees.append(Guarantee(view=f"learner+{coalition_size}", epsilon=epsilon, delta=delta, method=method))
     local = local_epsilon(f, classes)
-    stated.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
-    stated.append(Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD))
-    return stated
+    guarantees.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
+    guarantees.append(Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD))
+    return guarantees
 
 
 def roster_method(plan: RosterPlan) -> str:
@@ -142,10 +140,10 @@ class _Release:
     ) -> None:
         self.size, self.flip, self.exchange, self.num_classes = size, flip, exchange, num_classes
         self.rounds, self.fresh = rounds, fresh
-        each = size if reports is None else check_count(reports, "reports")
-        self.reports = each if fresh else each * rounds  # rounds that reuse the flips count as one long round
-        self.each = each
-        if exchange == PERMUTE and (fresh or each != size):
+        per_round = size if reports is None else check_count(reports, "reports")
+        self.reports = per_round if fresh else per_round * rounds  # rounds that reuse the flips count as one long round
+        self.each = per_round
+        if exchange == PERMUTE and (fresh or per_round != size):
             raise UnsupportedComposition(
                 "a permutation can be accounted only with one report per member and without fresh flips"
             )
@@ -153,40 +151,27 @@ class _Release:
             raise UnsupportedComposition("rounds with fresh flips can be accounted only for two classes")
 
     def learner(self, delta: float) -> Guarantee:
-        if self.exchange == PERMUTE:
-            if self.num_classes > 2:
-                classes = Classes(cluster_size=self.size, num_classes=self.num_classes, flip_probability=self.flip)
-                local = local_epsilon(self.flip, self.num_classes)
-                epsilon = min(local, multiclass.shuffled(classes).epsilon(delta))
-            else:
-                epsilon = shuffle.epsilon(cluster_size=self.size, flip_probability=self.flip, delta=delta)
-            return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=f"{self.kind}: permutation")
+        size, f = self.size, self.flip
         if self.num_classes > 2:
-            classes = Classes(
-                cluster_size=self.size,
-                num_classes=self.num_classes,
-                flip_probability=self.flip,
-                reports=self.reports,
-            )
-            return Guarantee(
-                view="learner",
-                epsilon=multiclass.epsilon(classes, delta),
-                delta=delta,
-                method=f"certified bound: resampling, {self.num_classes} classes",
-            )
-        if self.fresh:
+            classes = Classes(cluster_size=size, num_classes=self.num_classes, flip_probability=f, reports=self.reports)
+            if self.exchange == PERMUTE:
+                epsilon = min(local_epsilon(f, self.num_classes), multiclass.shuffled(classes).epsilon(delta))
+                method = f"{self.kind}: permutation"
+            else:
+                epsilon = multiclass.epsilon(classes, delta)
+                method = f"certified bound: resampling, {self.num_classes} classes"
+        elif self.exchange == PERMUTE:
+            epsilon = shuffle.epsilon(cluster_size=size, flip_probability=f, delta=delta)
+            method = f"{self.kind}: permutation"
+        elif self.fresh:
             epsilon = composition.fresh_rounds_epsilon(
-                cluster_size=self.size,
-                flip_probability=self.flip,
-                rounds=self.rounds,
-                delta=delta,
-                reports=self.each,
+                cluster_size=size, flip_probability=f, rounds=self.rounds, delta=delta, reports=self.each
             )
-            return Guarantee(
-                view="learner", epsilon=epsilon, delta=delta, method=f"composition: {self.rounds} fresh rounds"
-            )
-        epsilon = cluster.epsilon(cluster_size=self.size, flip_probability=self.flip, delta=delta, reports=self.reports)
-        return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=f"{self.kind}: resampling")
+            method = f"composition: {self.rounds} fresh rounds"
+        else:
+            epsilon = cluster.epsilon(cluster_size=size, flip_probability=f, delta=delta, reports=self.reports)
+            method = f"{self.kind}: resampling"
+        return Guarantee(view="learner", epsilon=epsilon, delta=delta, method=method)
 
     @property
     def kind(self) -> str:
@@ -203,9 +188,7 @@ class _Release:
         view = f"learner+{coalition_size}"
         if self.exchange == PERMUTE:  # members know their own flips; the shuffler hides the rest
             rest = _Release(self.size - coalition_size, self.flip, PERMUTE, self.num_classes, None, 1, False)
-            at = roster_delta(self.size) if delta is None else delta
-            found = rest.learner(at)
-            return Guarantee(view=view, epsilon=found.epsilon, delta=at, method=found.method)
+            return replace(rest.learner(roster_delta(self.size) if delta is None else delta), view=view)
         group = Coalition(
             cluster_size=self.size,
             colluders=coalition_size,

@@ -124,23 +124,23 @@ def audit(
         for direction in directions
     )
     halves = (trials - trials // 2, trials // 2)
-    held = (ones, ones if against_itself else ones + 1)
+    true_ones = (ones, ones if against_itself else ones + 1)
     samples = [
         OnesSample(cluster_size=cluster_size, ones=k, counts=draw_ones(ones=k, rounds=rounds))
-        for k, rounds in zip(held, halves, strict=True)
+        for k, rounds in zip(true_ones, halves, strict=True)
     ]
     bound = lower_bound(*(tally(event, *samples) for event in events), delta=delta, confidence=confidence)
-    looked_at: list[Rounds | OnesSample] = list(samples)
+    observed: list[Rounds | OnesSample] = list(samples)
     if draw_rounds is not None:
         shown = max(2, min(trials, SHOWN_LABELS // cluster_size))
-        looked_at.append(draw_rounds(labels=nobody_or_everybody(shown, cluster_size)))
+        observed.append(draw_rounds(labels=nobody_or_everybody(shown, cluster_size)))
     else:
         counts = draw_ones(ones=cluster_size, rounds=max(1, trials // 10))
-        looked_at.append(OnesSample(cluster_size=cluster_size, ones=cluster_size, counts=counts))
+        observed.append(OnesSample(cluster_size=cluster_size, ones=cluster_size, counts=counts))
     return Audit(
         bound=bound,
         events=events,
-        conformance=conformance(*looked_at, flip_probability=flip_probability),
+        conformance=conformance(*observed, flip_probability=flip_probability),
         trials=trials,
     )
 
@@ -177,15 +177,17 @@ def audit_of_rounds(
             "missing; a lower bound on epsilon needs rounds with both true labels and reports",
             field="labels and reports",
         )
-    whole = (rounds.reports >= 0).all(axis=1) & (rounds.labels >= 0).all(axis=1)
-    held = np.count_nonzero(rounds.labels == 1, axis=1)
+    complete = (rounds.reports >= 0).all(axis=1) & (rounds.labels >= 0).all(axis=1)
+    true_ones = np.count_nonzero(rounds.labels == 1, axis=1)
     reported = np.count_nonzero(rounds.reports == 1, axis=1)
     for k in (ones, ones + 1):
-        if not (whole & (held == k)).any():
+        if not (complete & (true_ones == k)).any():
             raise ConfigurationError(
                 f"no round in which {k} members have label 1 and all {size} reported", field="rounds"
             )
-    samples = [OnesSample(cluster_size=size, ones=k, counts=reported[whole & (held == k)]) for k in (ones, ones + 1)]
+    samples = [
+        OnesSample(cluster_size=size, ones=k, counts=reported[complete & (true_ones == k)]) for k in (ones, ones + 1)
+    ]
     event = best_event(
         cluster_size=size,
         flip_probability=flip_probability,

@@ -121,16 +121,16 @@ def conformance(
     check_number(significance, "significance", above=0, below=1)
     classes = max((part.classes for part in rounds), default=2)
     flips = hypothesis_tests.Flips(flip_probability, {part.cluster_size for part in observed}, classes)
-    found = hypothesis_tests.Findings()
-    hypothesis_tests.check_ones(found, rounds, samples, flips)
-    hypothesis_tests.check_flips(found, rounds, flips)
-    hypothesis_tests.check_self_picks(found, rounds)
+    findings = hypothesis_tests.Findings()
+    hypothesis_tests.check_ones(findings, rounds, samples, flips)
+    hypothesis_tests.check_flips(findings, rounds, flips)
+    hypothesis_tests.check_self_picks(findings, rounds)
     for part in rounds:
-        hypothesis_tests.check_mates(found, part)
-        hypothesis_tests.check_reports(found, part)
-        hypothesis_tests.check_coins(found, part, flips.of(part.cluster_size))
-    if not found.by_name:
+        hypothesis_tests.check_mates(findings, part)
+        hypothesis_tests.check_reports(findings, part)
+        hypothesis_tests.check_coins(findings, part, flips.of(part.cluster_size))
+    if not findings.by_name:
         raise ConfigurationError("not enough for any test; give mates, or labels and reports", field="observed")
-    combined = {name: p_values.bonferroni(found.by_name[name]) for name in sorted(found.by_name)}
-    seen = sum(part.shape[0] for part in rounds) + sum(sample.counts.size for sample in samples)
-    return Conformance(p_values=combined, rounds=seen, significance=significance)
+    combined = {name: p_values.bonferroni(findings.by_name[name]) for name in sorted(findings.by_name)}
+    total_rounds = sum(part.shape[0] for part in rounds) + sum(sample.counts.size for sample in samples)
+    return Conformance(p_values=combined, rounds=total_rounds, significance=significance)

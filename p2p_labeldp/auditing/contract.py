@@ -29,7 +29,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.auditing import p_values, ranges
-from p2p_labeldp.auditing.conformance import SIGNIFICANCE, Conformance, ConformanceVerdict, conformance
+from p2p_labeldp.auditing.conformance import SIGNIFICANCE, Conformance, conformance
 from p2p_labeldp.auditing.lower_bound import LowerBound
 from p2p_labeldp.auditing.mechanism import Mechanism, ShowsRounds, measured_epsilon
 from p2p_labeldp.auditing.observations import Array
@@ -57,10 +57,10 @@ class ContractReport:
     @property
     def broken(self) -> dict[str, str]:
         """Requirements that are not met."""
-        return {name: seen for name, seen in self.clauses.items() if seen}
+        return {name: fault for name, fault in self.clauses.items() if fault}
 
     def __str__(self) -> str:
-        return "\n".join(f"{name}: {seen or 'holds'}" for name, seen in self.clauses.items())
+        return "\n".join(f"{name}: {fault or 'holds'}" for name, fault in self.clauses.items())
 
 
 def check(
@@ -110,14 +110,12 @@ def check(
         )
         refuted = bound.epsilon_lower > epsilon + ROUNDING
         clauses["claim"] = f"the mechanism states epsilon {epsilon:.6g}, but {bound}" if refuted else ""
-    found = None
+    results = None
     if isinstance(mechanism, ShowsRounds):
         shown = mechanism.show(labels, np.random.default_rng([seed, 2]))
-        found = conformance(shown, flip_probability=mechanism.flip_probability)
-        clauses["conformance"] = (
-            f"failed: {', '.join(found.failed)}" if found.verdict is ConformanceVerdict.FAIL else ""
-        )
-    return ContractReport(clauses=clauses, bound=bound, conformance=found)
+        results = conformance(shown, flip_probability=mechanism.flip_probability)
+        clauses["conformance"] = f"failed: {', '.join(results.failed)}" if results.failed else ""
+    return ContractReport(clauses=clauses, bound=bound, conformance=results)
 
 
 def _claim(mechanism: Mechanism) -> tuple[float, float]:
@@ -169,16 +167,14 @@ def _channel(matrix: Reals, classes: int) -> str:
 
 def _channel_observed(mechanism: Mechanism, labels: Array, matrix: Reals, seed: int) -> str:
     outputs = mechanism.sample(labels.copy(), np.random.default_rng([seed, 5]))
-    found = []
+    by_label = []
     for label, row in enumerate(matrix):
         counts = np.bincount(outputs[labels == label].astype(np.int64), minlength=row.size)
-        found.append(p_values.multinomial(counts, row))
-    p = p_values.bonferroni(found)
-    return (
-        f"the outputs of label {int(np.argmin(found))} do not have the distribution in its row (p = {p:.2g})"
-        if p < SIGNIFICANCE
-        else ""
-    )
+        by_label.append(p_values.multinomial(counts, row))
+    p = p_values.bonferroni(by_label)
+    if p < SIGNIFICANCE:
+        return f"the outputs of label {int(np.argmin(by_label))} do not have the distribution in its row (p = {p:.2g})"
+    return ""
 
 
 def _channel_epsilon(matrix: Reals, epsilon: float, delta: float) -> str:

@@ -50,15 +50,16 @@ def binomial_distribution(trials: int, probability: float) -> Reals:
         distribution[0 if probability <= 0.0 else trials] = 1.0
         return distribution
     j = np.arange(trials + 1)
-    return _normalised(_log_choose(trials) + j * math.log(probability) + (trials - j) * math.log1p(-probability))
+    weights = np.exp(_log_choose(trials) + j * math.log(probability) + (trials - j) * math.log1p(-probability))
+    return np.asarray(weights / weights.sum())
 
 
 def flipped_distribution(*, cluster_size: int, ones: int, flip_probability: float, classes: int = 2) -> Reals:
     """Returns P(m flipped labels are 1) for m = 0 .. cluster_size, if ``ones`` true labels are 1."""
     ranges.cluster(cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=classes)
-    kept = binomial_distribution(ones, 1.0 - flip_probability)
-    risen = binomial_distribution(cluster_size - ones, flip_probability / (classes - 1))
-    return np.asarray(np.convolve(kept, risen))
+    from_ones = binomial_distribution(ones, 1.0 - flip_probability)
+    from_zeros = binomial_distribution(cluster_size - ones, flip_probability / (classes - 1))
+    return np.asarray(np.convolve(from_ones, from_zeros))
 
 
 def ones_distribution(
@@ -179,10 +180,10 @@ def best_event(
         )
         for k in (ones, ones + 1)
     )
-    best: TailEvent | None = None
-    for way in Direction if direction is None else (direction,):
-        favoured, other = (low, high) if way is Direction.ADD else (high, low)
-        p, q = tail_probabilities(favoured, way), tail_probabilities(other, way)
+    events = []
+    for side in Direction if direction is None else (direction,):
+        favoured, other = (low, high) if side is Direction.ADD else (high, low)
+        p, q = tail_probabilities(favoured, side), tail_probabilities(other, side)
         numerator = np.maximum(clopper_pearson_low(trials * p, trials, alpha) - delta, 0.0)
         with np.errstate(divide="ignore"):
             expected = np.log(numerator) - np.log(clopper_pearson_high(trials * q, trials, alpha))
@@ -190,16 +191,14 @@ def best_event(
         t = int(np.argmax(expected) if expected.max() > 0 else np.argmax(p - q))
         event = TailEvent(
             ones=ones,
-            direction=way,
+            direction=side,
             threshold=t,
             probability=float(p[t]),
             probability_neighbour=float(q[t]),
             expected_epsilon_lower=max(0.0, float(expected[t])),
         )
-        if best is None or event.expected_epsilon_lower > best.expected_epsilon_lower:
-            best = event
-    assert best is not None
-    return best
+        events.append(event)
+    return max(events, key=lambda event: event.expected_epsilon_lower)
 
 
 def _log_choose(n: int) -> Reals:
@@ -207,8 +206,3 @@ def _log_choose(n: int) -> Reals:
     j = np.arange(1, n // 2 + 1)
     rising = np.concatenate(([0.0], np.cumsum(np.log((n - j + 1) / j))))
     return np.concatenate((rising, rising[::-1][1 - n % 2 :]))[: n + 1]
-
-
-def _normalised(logs: Reals) -> Reals:
-    distribution = np.exp(logs)
-    return np.asarray(distribution / distribution.sum())

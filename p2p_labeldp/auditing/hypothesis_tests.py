@@ -87,10 +87,10 @@ def check_ones(found: Findings, rounds: Sequence[Rounds], samples: Sequence[Ones
     for part in rounds:
         if part.labels is None or part.reports is None:
             continue
-        whole = (part.labels >= 0).all(axis=1) & (part.reports >= 0).all(axis=1)
+        complete = (part.labels >= 0).all(axis=1) & (part.reports >= 0).all(axis=1)
         for target in _targets(part):
-            ones = np.count_nonzero(part.labels[whole] == target, axis=1)
-            reported = np.count_nonzero(part.reports[whole] == target, axis=1)
+            ones = np.count_nonzero(part.labels[complete] == target, axis=1)
+            reported = np.count_nonzero(part.reports[complete] == target, axis=1)
             for k in np.unique(ones):
                 histogram = _histogram(reported[ones == k], part.cluster_size)
                 add(part.cluster_size, int(k), part.classes, target, histogram)
@@ -133,8 +133,8 @@ def check_flips(found: Findings, rounds: Sequence[Rounds], flips: Flips) -> None
             distance = (flipped[changed].astype(np.int64) - part.labels[changed]) % part.classes - 1
             found.add("lies", p_values.multinomial(np.bincount(distance, minlength=part.classes - 1), uniform))
     if totals:
-        every = [counts for of_label in totals.values() for counts in of_label]
-        found.add("flip_rate", *(_pooled(counts) for counts in (every, *totals.values())))
+        all_counts = [counts for of_label in totals.values() for counts in of_label]
+        found.add("flip_rate", *(_pooled(counts) for counts in (all_counts, *totals.values())))
 
 
 def _pooled(counts: Sequence[tuple[int, int, float]]) -> float:
@@ -180,10 +180,10 @@ def check_mates(found: Findings, part: Rounds) -> None:
         p_values.multinomial(np.bincount((mates - column) % s, minlength=s), uniform),
         p_values.multinomial(of_member, block_shares),
     )
-    whole = drawn.all(axis=1)
-    if whole.any():
-        chosen = np.zeros((int(whole.sum()), s), dtype=bool)
-        np.put_along_axis(chosen, part.mates[whole].astype(np.int64), True, axis=1)
+    complete = drawn.all(axis=1)
+    if complete.any():
+        chosen = np.zeros((int(complete.sum()), s), dtype=bool)
+        np.put_along_axis(chosen, part.mates[complete].astype(np.int64), True, axis=1)
         counts = _histogram(np.count_nonzero(chosen, axis=1), s)
         found.add("distinct_mates", p_values.fit([Sample(law=occupancy_distribution(s), counts=counts)]))
 
@@ -223,15 +223,15 @@ def check_reports(found: Findings, part: Rounds) -> None:
     if part.mates is not None and flipped is not None:
         row, column = np.nonzero((part.mates >= 0) & (part.reports >= 0))
         answered = flipped[row, part.mates[row, column]]
-        false = (answered >= 0) & (answered != part.reports[row, column])
-        found.add("one_flip_for_all", p_values.IMPOSSIBLE if false.any() else 1.0)
+        mismatch = (answered >= 0) & (answered != part.reports[row, column])
+        found.add("one_flip_for_all", p_values.IMPOSSIBLE if mismatch.any() else 1.0)
     if part.flipped is None:
         return
-    whole = (part.flipped >= 0).all(axis=1) & (part.reports >= 0).all(axis=1)
-    if not whole.any():
+    complete = (part.flipped >= 0).all(axis=1) & (part.reports >= 0).all(axis=1)
+    if not complete.any():
         return
     for target in _targets(part):
-        bits, reported = part.flipped[whole] == target, part.reports[whole] == target
+        bits, reported = part.flipped[complete] == target, part.reports[complete] == target
         flipped_ones, ones = np.count_nonzero(bits, axis=1), np.count_nonzero(reported, axis=1)
         own = np.count_nonzero(bits & reported, axis=1)
         found.add("ones_given_flips", _fit_given_flips(flipped_ones, ones, part.cluster_size))

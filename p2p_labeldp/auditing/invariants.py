@@ -8,10 +8,12 @@ description of the protocol. It uses neither the state machines nor the accounta
 
 from __future__ import annotations
 
-from collections import defaultdict
+import math
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
+from typing import TypeVar
 
 import numpy as np
 
@@ -36,6 +38,8 @@ from p2p_labeldp.events import (
 MATE_FAILURE = 1e-9
 """Probability that uniform selections are reported as not uniform, over all scenarios of a search."""
 AFTER_ACCEPTANCE = (None, Reason.NO_RECEIPT, Reason.CRASHED)  # possible for a peer whose report was accepted
+
+_E = TypeVar("_E", bound=Event)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -132,7 +136,7 @@ class Witnessed:
 
 def broken(seen: Witnessed) -> list[str]:
     """Returns one line for each violated rule and party. The list is empty after a correct round."""
-    found = {
+    violations = {
         *no_repeats.violations(seen.facts, reports=seen.reports, liars=seen.liars),
         *_check_outcomes(seen),
         *_check_single_sends(seen),
@@ -142,12 +146,12 @@ def broken(seen: Witnessed) -> list[str]:
         *_check_readiness(seen),
         *_check_rosters(seen),
     }
-    return sorted(found)
+    return sorted(violations)
 
 
 def holding_minimum(size: int, tolerated_loss: float) -> int:
     """Returns how many members must get an answer: ceil((1 - tolerated_loss) size), in exact decimal arithmetic."""
-    return -int(-(1 - Fraction(str(tolerated_loss))) * size // 1)
+    return math.ceil((1 - Fraction(str(tolerated_loss))) * size)
 
 
 def mate_p_value(shifts: Mapping[int, Mapping[int, int]]) -> float:
@@ -156,19 +160,17 @@ def mate_p_value(shifts: Mapping[int, Mapping[int, int]]) -> float:
     Args:
         shifts: For each roster size, how often each distance from peer to selected member occurred, modulo the size.
     """
-    each = []
+    by_size = []
     for size, counts in shifts.items():
         observed = np.array([counts.get(shift, 0) for shift in range(size)])
         if observed.sum() and size > 1:
-            each.append(p_values.multinomial(observed, np.full(size, 1.0 / size)))
-    return p_values.bonferroni(each)
+            by_size.append(p_values.multinomial(observed, np.full(size, 1.0 / size)))
+    return p_values.bonferroni(by_size)
 
 
 def mate_shifts(seen: Witnessed) -> Iterable[tuple[int, int]]:
     """Yields, for each honest peer, its roster's size and the cyclic distance in the roster to its selected member."""
-    drawn = {
-        event.peer: event.mate for event in seen.facts if isinstance(event, Asked) and event.peer not in seen.liars
-    }
+    drawn = {event.peer: event.mate for event in _honest(seen, Asked)}
     for peer, selected in drawn.items():
         roster = seen.commitments.get(peer)
         if roster is not None and peer in roster.members and selected in roster.members:
@@ -176,7 +178,7 @@ def mate_shifts(seen: Witnessed) -> Iterable[tuple[int, int]]:
             yield size, (roster.members.index(selected) - roster.members.index(peer)) % size
 
 
-def _honest(seen: Witnessed, kind: type[Event]) -> Iterable[Event]:
+def _honest(seen: Witnessed, kind: type[_E]) -> Iterable[_E]:
     return (event for event in seen.facts if isinstance(event, kind) and event.peer not in seen.liars)
 
 
@@ -193,30 +195,29 @@ def _check_outcomes(seen: Witnessed) -> Iterable[str]:
 
 
 def _check_single_sends(seen: Witnessed) -> Iterable[str]:
-    for what, left in (("request", [(p, (m, a)) for p, m, a in seen.asks]), ("report", list(seen.sent_reports))):
-        sent: dict[Name, set[object]] = defaultdict(set)
-        for peer, content in left:
-            sent[peer].add(content)
-        for peer, contents in sent.items():
-            if peer not in seen.liars and len(contents) > 1:
-                yield f"{peer} sent a second {what}"
+    requests = Counter(peer for peer, _, _ in set(seen.asks))
+    reports = Counter(peer for peer, _ in set(seen.sent_reports))
+    for kind, counts in (("request", requests), ("report", reports)):
+        for peer, distinct in counts.items():
+            if peer not in seen.liars and distinct > 1:
+                yield f"{peer} sent a second {kind}"
 
 
 def _check_answers(seen: Witnessed) -> Iterable[str]:
     given: dict[tuple[Name, Name], set[tuple[bytes, bytes]]] = defaultdict(set)
     labels: dict[Name, set[int | None]] = defaultdict(set)
-    for one in seen.answers:
-        if one.peer in seen.liars:
+    for answer in seen.answers:
+        if answer.peer in seen.liars:
             continue
-        given[one.peer, one.asker].add((one.ask, one.box))
-        labels[one.peer].add(one.label)
-        roster = seen.commitments.get(one.peer)
-        if roster is None or one.asker not in roster.members:
-            yield f"{one.peer} answered {one.asker}, who is not in its roster"
-        if not one.in_place:
-            yield f"{one.peer} answered a request for another round or roster"
-        if one.at > seen.exchange_of(one.peer)[1] + 1e-9:
-            yield f"{one.peer} answered after the exchange deadline"
+        given[answer.peer, answer.asker].add((answer.ask, answer.box))
+        labels[answer.peer].add(answer.label)
+        roster = seen.commitments.get(answer.peer)
+        if roster is None or answer.asker not in roster.members:
+            yield f"{answer.peer} answered {answer.asker}, who is not in its roster"
+        if not answer.in_place:
+            yield f"{answer.peer} answered a request for another round or roster"
+        if answer.at > seen.exchange_of(answer.peer)[1] + 1e-9:
+            yield f"{answer.peer} answered after the exchange deadline"
     for (peer, asker), boxes in given.items():
         if len(boxes) > 1:
             yield f"{peer} gave {asker} two different answers"
@@ -243,20 +244,16 @@ def _check_accepted_reports(seen: Witnessed) -> Iterable[str]:
         if times > 1:
             yield f"a report of {peer} was counted {times} times"
     for event in _honest(seen, Ended):
-        assert isinstance(event, Ended)
         if event.outcome is Outcome.REPORTED and not any(peer == event.peer for peer, _ in receipts & sent):
             yield f"{event.peer} ended as reported without a receipt for its report"
         if event.peer in counts and event.reason not in AFTER_ACCEPTANCE:
             yield f"{event.peer} ended as {event.outcome} ({event.reason}), but its report was accepted"
     if not seen.honest_learner:
         return
-    digests: dict[Name, set[bytes]] = defaultdict(set)
-    for peer, report in receipts:
-        digests[peer].add(report)
-    for peer, different in digests.items():
+    for peer, distinct in Counter(peer for peer, _ in receipts).items():
         if peer not in counts:
             yield f"{peer} got a receipt without a report"
-        if len(different) > 1:
+        if distinct > 1:
             yield f"{peer} got receipts for two reports"
 
 
@@ -293,7 +290,7 @@ def _check_readiness(seen: Witnessed) -> Iterable[str]:
 
 def _names(bits: bytes, roster: RosterSeen) -> set[Name]:
     number = int.from_bytes(bits, "little")
-    return {member for place, member in enumerate(roster.members) if number >> place & 1}
+    return {member for index, member in enumerate(roster.members) if number >> index & 1}
 
 
 def _check_rosters(seen: Witnessed) -> Iterable[str]:
@@ -321,6 +318,6 @@ def _check_rosters(seen: Witnessed) -> Iterable[str]:
             yield f"{event.peer} flipped with another probability than that of its roster"
         if isinstance(event, Signed) and seen.honest_learner:
             signed = seen.rosters[event.cluster]
-            claimed_by = (event.size, event.flip_probability, event.delta, event.holding_minimum)
-            if claimed_by != (len(signed.members), signed.flip_probability, signed.delta, signed.holding_minimum):
+            stated = (event.size, event.flip_probability, event.delta, event.holding_minimum)
+            if stated != (len(signed.members), signed.flip_probability, signed.delta, signed.holding_minimum):
                 yield f"the guarantee stated for cluster {event.cluster} is not that of its roster"

@@ -131,18 +131,18 @@ def measured_epsilon(
     check_integer(trials, "trials", least=2)
     ranges.delta(delta)
     classes = check_integer(mechanism.classes, "classes", least=2)
-    surroundings = (0,) if cluster_size == 1 else (0, classes - 1)
-    cases = [(a, b, other) for other in surroundings for a in range(classes) for b in range(classes) if a != b]
+    other_labels = (0,) if cluster_size == 1 else (0, classes - 1)
+    cases = [(a, b, other) for other in other_labels for a in range(classes) for b in range(classes) if a != b]
     alpha = union_bound_alpha(confidence, len(cases))
     tallies = []
     for a, b, other in cases:
-        seen = []
+        outcomes = []
         for victim in (a, b):
             row = np.full(cluster_size, other, dtype=np.int64)
             row[0] = victim
             parts = _runs(mechanism, row, trials, rng)
-            seen.append(np.concatenate([_outcomes(outputs, a, cluster_size) for outputs in parts]))
-        tallies.append(_split_tally(f"{a} against {b}", seen[0], seen[1], delta, alpha))
+            outcomes.append(np.concatenate([_outcomes(outputs, a, cluster_size) for outputs in parts]))
+        tallies.append(_split_tally(f"{a} against {b}", outcomes[0], outcomes[1], delta, alpha))
     return lower_bound(*tallies, delta=delta, confidence=confidence)
 
 

@@ -23,7 +23,7 @@ def violations(
         reports: The label in each peer's report that the learner has at the end.
         liars: Malicious peers. The learner accepts at most one report of each, with any content.
     """
-    mates, flips, places, ends, labels = (_DistinctValues() for _ in range(5))
+    mates, flips, rosters, outcomes, labels = (_DistinctValues() for _ in range(5))
     answered: set[Name] = set()
     for event in facts:
         if event.peer in liars and not isinstance(event, Accepted):
@@ -35,25 +35,24 @@ def violations(
                 answered.add(event.peer)
             case Flipped():
                 flips.add(event.peer, (event.label_id, event.flip_probability, event.flipped_label))
-                places.add(event.peer, (event.label_id, event.round_id, event.roster))
+                rosters.add(event.peer, (event.label_id, event.round_id, event.roster))
             case Ended():
-                ends.add(event.peer, (event.outcome, event.reason))
+                outcomes.add(event.peer, (event.outcome, event.reason))
             case Accepted():
                 labels.add(event.peer, event.label)
-            case _:
-                pass
-    found = [
+
+    faults = [
         *mates.twice("selected a second member"),
         *flips.twice("flipped its label a second time"),
-        *places.twice("released its label in a second roster"),
-        *ends.twice("ended the round twice"),
+        *rosters.twice("released its label in a second roster"),
+        *outcomes.twice("ended the round twice"),
         *labels.twice("had two reports accepted"),
         *(f"{peer} answered although no flipped label of it is recorded as spent" for peer in answered - flips.names),
         *(f"the accepted report of {peer} is lost" for peer in labels.names - reports.keys()),
         *(f"the learner has a report of {peer} that it did not accept" for peer in reports.keys() - labels.names),
         *(
             f"{peer} has a receipt, but the learner has no report of it"
-            for peer, (outcome, _) in ends.items()
+            for peer, (outcome, _) in outcomes.items()
             if outcome is Outcome.REPORTED and peer not in reports
         ),
     ]
@@ -62,10 +61,10 @@ def violations(
         if peer in liars or selected in liars:
             continue
         if selected is None:
-            found.append(f"{peer} reported without having sent a request")
+            faults.append(f"{peer} reported without having sent a request")
         elif flips.get(selected) is None or flips.get(selected)[2] != label:
-            found.append(f"{peer} reported another label than {selected}, its selected member, released")
-    return sorted(found)
+            faults.append(f"{peer} reported another label than {selected}, its selected member, released")
+    return sorted(faults)
 
 
 class _DistinctValues:

@@ -26,8 +26,8 @@ IMPOSSIBLE = 0.0
 
 def bonferroni(p_values: Iterable[float]) -> float:
     """Combines p-values of several tests: the smallest one times their number, at most 1. Returns 1 without any."""
-    every = list(p_values)
-    return min(1.0, min(every) * len(every)) if every else 1.0
+    values = list(p_values)
+    return min(1.0, min(values) * len(values)) if values else 1.0
 
 
 def binomial_at_least(successes: int, trials: int, probability: float) -> float:

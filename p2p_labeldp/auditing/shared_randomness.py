@@ -38,16 +38,16 @@ def repeated_choices(mates: Array, cluster_size: int) -> float:
         return 1.0
     by_column = np.ascontiguousarray(mates[:rows, :columns].T.astype(np.int32))
     complete = bool((by_column >= 0).all())
-    found: set[tuple[int, int]] = set()  # agreements of a pair, and rows in which both columns have a choice
+    pair_counts: set[tuple[int, int]] = set()  # agreements of a pair, and rows in which both columns have a choice
     for distance in range(1, columns):
         left, right = by_column[:-distance], by_column[distance:]
         if complete:
-            found.add((int((left == right).sum(axis=1, dtype=np.int32).max()), rows))
+            pair_counts.add((int((left == right).sum(axis=1, dtype=np.int32).max()), rows))
         else:
             agreements = np.count_nonzero((left == right) & (left >= 0), axis=1)
             both = np.count_nonzero((left >= 0) & (right >= 0), axis=1)
-            found.update(zip(agreements.tolist(), both.tolist(), strict=True))
-    best = min(p_values.binomial_at_least(seen, n, 1.0 / cluster_size) for seen, n in found)
+            pair_counts.update(zip(agreements.tolist(), both.tolist(), strict=True))
+    best = min(p_values.binomial_at_least(seen, n, 1.0 / cluster_size) for seen, n in pair_counts)
     return min(1.0, best * columns * (columns - 1) / 2)
 
 
@@ -97,7 +97,7 @@ def lagged_events(events: Bools, chance: float, lag: int) -> float:
     Each entry is in one pair only, so that the pairs are independent: in blocks of 2 ``lag`` entries, the first half is
     compared with the second. A second test shifts the blocks by ``lag``.
     """
-    found = []
+    results = []
     for start in (0, lag):
         blocks = (events.size - start) // (2 * lag)
         if blocks < 1:
@@ -106,9 +106,9 @@ def lagged_events(events: Bools, chance: float, lag: int) -> float:
         both = int(np.count_nonzero(pairs[:, 0] & pairs[:, 1]))
         alike = int(np.count_nonzero(pairs[:, 0] == pairs[:, 1]))
         n = blocks * lag
-        found.append(p_values.binomial(both, n, chance**2))
-        found.append(p_values.binomial(alike, n, chance**2 + (1.0 - chance) ** 2))
-    return p_values.bonferroni(found)
+        results.append(p_values.binomial(both, n, chance**2))
+        results.append(p_values.binomial(alike, n, chance**2 + (1.0 - chance) ** 2))
+    return p_values.bonferroni(results)
 
 
 def choices_given(events: Bools, mates: Array, cluster_size: int) -> float:

@@ -43,15 +43,15 @@ def rounds_of_facts(
         ConfigurationError: No run has requests or accepted reports, a selected member is in another cluster, or the
             number of label mappings is not the number of runs.
     """
-    known = [labels] * len(runs) if labels is None or isinstance(labels, Mapping) else labels
-    if len(known) != len(runs):
-        raise ConfigurationError(f"{len(known)} given for {len(runs)} runs; give one for each run", field="labels")
-    seen = [_Run(run, clusters, {} if truth is None else truth) for run, truth in zip(runs, known, strict=True)]
-    if not any(run.mates or run.reports for run in seen):
+    by_run = [labels] * len(runs) if labels is None or isinstance(labels, Mapping) else labels
+    if len(by_run) != len(runs):
+        raise ConfigurationError(f"{len(by_run)} given for {len(runs)} runs; give one for each run", field="labels")
+    parsed = [_Run(run, clusters, {} if truth is None else truth) for run, truth in zip(runs, by_run, strict=True)]
+    if not any(run.mates or run.reports for run in parsed):
         raise ConfigurationError("no requests and no accepted reports among the events", field="facts")
-    alike = all(run.rosters == seen[0].rosters for run in seen)
+    same_rosters = all(run.rosters == parsed[0].rosters for run in parsed)
     rows: dict[int, list[tuple[_Run, list[Name]]]] = {}
-    for run in seen:
+    for run in parsed:
         for _, roster in sorted(run.rosters.items()):
             rows.setdefault(len(roster), []).append((run, roster))
     return [
@@ -59,7 +59,7 @@ def rounds_of_facts(
             labels=None if labels is None else _column(group, lambda run, name, _: run.labels.get(name, UNSEEN)),
             mates=_column(group, _Run.mate_position),
             reports=_column(group, lambda run, name, _: run.reports.get(name, UNSEEN)),
-            clusters=len(group) // len(seen) if alike else 1,
+            clusters=len(group) // len(parsed) if same_rosters else 1,
             classes=classes,
         )
         for _, group in sorted(rows.items())

@@ -108,7 +108,7 @@ class Texts:
         return "a list of texts that are not empty"
 
     def admits(self, value: Any) -> bool:
-        return isinstance(value, list | tuple) and all(isinstance(one, str) and one != "" for one in value)
+        return isinstance(value, list | tuple) and all(isinstance(item, str) and item != "" for item in value)
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,15 +147,15 @@ class Field:
 def fields(section: type[Section]) -> dict[str, Field]:
     """Returns the rule or section of each field, read from the annotations ``Annotated[type, rule]``."""
     hints = typing.get_type_hints(section, include_extras=True)
-    found = {}
+    by_name = {}
     for name in section.__struct_fields__:
         hint = hints[name]
         if isinstance(hint, type) and issubclass(hint, Section):
-            found[name] = Field(rule=None, section=hint, optional=False)
+            by_name[name] = Field(rule=None, section=hint, optional=False)
         else:
             base, rule = typing.get_args(hint)
-            found[name] = Field(rule=rule, section=None, optional=type(None) in typing.get_args(base))
-    return found
+            by_name[name] = Field(rule=rule, section=None, optional=type(None) in typing.get_args(base))
+    return by_name
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -89,9 +89,9 @@ def canonical_json(config: Config) -> bytes:
     """
     # Converted once more so that 1 and 1.0 in a float field, possible in a Struct made by hand, become one.
     config = msgspec.convert(msgspec.to_builtins(config), Config)
-    same = msgspec.json.decode(msgspec.json.encode(config))
-    same |= {section: written(getattr(config, section)) for section in ADDED_KEYS}
-    return msgspec.json.encode(same, order="sorted")
+    values = msgspec.json.decode(msgspec.json.encode(config))
+    values |= {section: written(getattr(config, section)) for section in ADDED_KEYS}
+    return msgspec.json.encode(values, order="sorted")
 
 
 def config_hash(config: Config) -> str:
@@ -101,8 +101,8 @@ def config_hash(config: Config) -> str:
 
 def _directory() -> Path:
     package = Path(__file__).resolve().parents[1]
-    carried = package / "configs" / "experiments"
-    return carried if carried.is_dir() else package.parent / "configs" / "experiments"
+    bundled = package / "configs" / "experiments"
+    return bundled if bundled.is_dir() else package.parent / "configs" / "experiments"
 
 
 def locate(name_or_path: str | Path) -> Path:
@@ -166,13 +166,13 @@ def _literal(text: str) -> Any:
 
 def _check_tree(section: type[Section], tree: Mapping[str, Any], path: str) -> None:
     """Checks all names before the values, so that a misspelt key is not reported as a missing one."""
-    here = fields(section)
+    allowed = fields(section)
     for key in tree:
-        if key not in here:
+        if key not in allowed:
             shown = key if key.isprintable() else repr(key)
             raise ConfigurationError(f"no such key; did you mean {_nearest(path, key)}?", field=dotted(path, shown))
     for key, value in tree.items():
-        field = here[key]
+        field = allowed[key]
         if field.section is None:
             field.check(dotted(path, key), value)
         elif isinstance(value, Mapping):
@@ -186,10 +186,10 @@ def _check_tree(section: type[Section], tree: Mapping[str, Any], path: str) -> N
 
 def _nearest(path: str, key: str) -> str:
     """Returns the known dotted name that was most likely meant: a key with the same words, or the most similar."""
-    everywhere = list(_names(Config, ""))
-    elsewhere = [name for name in everywhere if sorted(name.rpartition(".")[2].split("_")) == sorted(key.split("_"))]
-    siblings = [name for name in everywhere if name.rpartition(".")[0] == path]
-    return elsewhere[0] if elsewhere else difflib.get_close_matches(dotted(path, key), siblings, n=1, cutoff=0.0)[0]
+    names = list(_names(Config, ""))
+    same_words = [name for name in names if sorted(name.rpartition(".")[2].split("_")) == sorted(key.split("_"))]
+    siblings = [name for name in names if name.rpartition(".")[0] == path]
+    return same_words[0] if same_words else difflib.get_close_matches(dotted(path, key), siblings, n=1, cutoff=0.0)[0]
 
 
 def _names(section: type[Section], path: str) -> Iterator[str]:

@@ -172,11 +172,8 @@ def sign_request(
     assert len(nonce) == NONCE_BYTES
     created = int(now)
     fields = _fields(content_type, body, recipient)
-    values = (method, authority, path, fields["content-digest"], content_type, fields["p2p-recipient"])
-    params = (
-        f"{_REQUEST_LIST};created={created};expires={created + VALIDITY_SECONDS}"
-        f';nonce="{nonce.hex()}";keyid="{key.public.hex()}";alg="ed25519";tag="{TAG}"'
-    )
+    values = (method, authority, path, *fields.values())
+    params = f'{_REQUEST_LIST};created={created};expires={created + VALIDITY_SECONDS};nonce="{nonce.hex()}"'
     return _sign(key, fields, REQUEST_COMPONENTS, values, params)
 
 
@@ -195,21 +192,15 @@ def sign_response(
     The signature covers ``request_signature``, the request's ``Signature`` field, and so fits only that request.
     """
     fields = _fields(content_type, body, recipient)
-    values = (
-        str(status),
-        fields["content-digest"],
-        content_type,
-        fields["p2p-recipient"],
-        request_signature[_VALUE_AT:],
-    )
-    params = f'{_RESPONSE_LIST};created={int(now)};keyid="{key.public.hex()}";alg="ed25519";tag="{TAG}"'
+    values = (str(status), *fields.values(), request_signature[_VALUE_AT:])
+    params = f"{_RESPONSE_LIST};created={int(now)}"
     return _sign(key, fields, RESPONSE_COMPONENTS, values, params)
 
 
 def sign_refusal(key: SigningKey, *, status: int, content_type: str, body: bytes, now: float) -> dict[str, str]:
     """Signs the response to a request without a readable signature, whose sender is therefore unknown."""
     fields = {"content-digest": content_digest(body), "content-type": content_type}
-    params = f'{_REFUSAL_LIST};created={int(now)};keyid="{key.public.hex()}";alg="ed25519";tag="{TAG}"'
+    params = f"{_REFUSAL_LIST};created={int(now)}"
     return _sign(key, fields, REFUSAL_COMPONENTS, (str(status), *fields.values()), params)
 
 
@@ -281,7 +272,7 @@ def verify_response(
     """
     claim = _RESPONSE_INPUT.fullmatch(headers.get("signature-input", ""))
     if claim is None:
-        raise _other_form(headers, "signature-input")
+        raise _format_error(headers, "signature-input")
     public, signature = bytes.fromhex(claim[3]), _signature(headers)
     signer = peer_id(public)
     if signer != sender:
@@ -302,6 +293,7 @@ def claimed_sender(headers: Mapping[str, str]) -> bytes:
 
 
 def _fields(content_type: str, body: bytes, recipient: bytes) -> dict[str, str]:
+    """Returns the header fields that requests and responses share, in the order in which they are signed."""
     assert len(recipient) == ID_BYTES
     return {"content-digest": content_digest(body), "content-type": content_type, "p2p-recipient": recipient.hex()}
 
@@ -309,6 +301,7 @@ def _fields(content_type: str, body: bytes, recipient: bytes) -> dict[str, str]:
 def _sign(
     key: SigningKey, fields: dict[str, str], components: Sequence[str], values: Sequence[str], params: str
 ) -> dict[str, str]:
+    params += f';keyid="{key.public.hex()}";alg="ed25519";tag="{TAG}"'
     signature = key.sign(signature_base(components, values, params))
     fields["signature-input"] = f"{LABEL}={params}"
     fields["signature"] = f"{LABEL}=:{base64.b64encode(signature).decode()}:"
@@ -319,14 +312,14 @@ def _claim(headers: Mapping[str, str]) -> tuple[re.Match[str], bytes, bytes]:
     """Returns the match of the request's ``Signature-Input``, the public key and the signature."""
     claim = _REQUEST_INPUT.fullmatch(headers.get("signature-input", ""))
     if claim is None:
-        raise _other_form(headers, "signature-input")
+        raise _format_error(headers, "signature-input")
     return claim, bytes.fromhex(claim[5]), _signature(headers)
 
 
 def _signature(headers: Mapping[str, str]) -> bytes:
     match = _SIGNATURE.fullmatch(headers.get("signature", ""))
     if match is None:
-        raise _other_form(headers, "signature")
+        raise _format_error(headers, "signature")
     return base64.b64decode(match[1])
 
 
@@ -342,6 +335,6 @@ def _common(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[
     return digest, headers["content-type"], to
 
 
-def _other_form(headers: Mapping[str, str], field: str) -> AuthenticationFailed:
+def _format_error(headers: Mapping[str, str], field: str) -> AuthenticationFailed:
     """Returns the error for a signature header that is missing or not in the one supported format."""
     return AuthenticationFailed(f"{field} does not have the form of the profile: {headers.get(field, '')[:400]!r}")

@@ -48,7 +48,7 @@ def split(secret: bytes, *, holders: int, threshold: int, randomness: bytes) -> 
     digits = [number // PRIME**place % PRIME for place in range(DIGITS)]
     drawn = _uniform(randomness, (threshold - 1) * DIGITS).reshape(-1, DIGITS)
     values = evaluate(np.vstack([np.array(digits), drawn]), holders=holders).astype("<u2").tobytes()
-    return [values[at : at + SHARE_BYTES] for at in range(0, len(values), SHARE_BYTES)]
+    return [values[start : start + SHARE_BYTES] for start in range(0, len(values), SHARE_BYTES)]
 
 
 def evaluate(coefficients: Numbers, *, holders: int) -> Numbers:
@@ -93,9 +93,9 @@ def _weights(positions: tuple[int, ...]) -> Numbers:
     """Returns the Lagrange coefficients at 0, by which the shares at ``positions`` combine to the secret."""
     weights = []
     for x in positions:
-        above = below = 1
+        numerator = denominator = 1
         for other in positions:
             if other != x:
-                above, below = above * other % PRIME, below * (other - x) % PRIME
-        weights.append(above * pow(below, -1, PRIME) % PRIME)
+                numerator, denominator = numerator * other % PRIME, denominator * (other - x) % PRIME
+        weights.append(numerator * pow(denominator, -1, PRIME) % PRIME)
     return np.array(weights, dtype=np.int64)

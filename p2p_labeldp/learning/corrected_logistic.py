@@ -130,17 +130,17 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         for name in ("l2", "tol", "max_iter"):
             check_number(getattr(self, name), name, above=0)
         loss = SoftLoss(features=features, targets=targets, l2=self.l2, intercept=self.fit_intercept)
-        found = minimise(loss, tolerance=self.tol, max_iterations=self.max_iter)
-        if not found.converged:
+        minimum = minimise(loss, tolerance=self.tol, max_iterations=self.max_iter)
+        if not minimum.converged:
             warnings.warn(
-                f"stopped after {found.iterations} iterations; more, or a larger l2, would converge",
+                f"stopped after {minimum.iterations} iterations; more, or a larger l2, would converge",
                 ConvergenceWarning,
                 stacklevel=3,
             )
         width = features.shape[1]
-        self.coef_ = found.weights[:, :width]
-        self.intercept_ = found.weights[:, width] if self.fit_intercept else np.zeros(len(self.classes_))
-        self.n_iter_ = found.iterations
+        self.coef_ = minimum.weights[:, :width]
+        self.intercept_ = minimum.weights[:, width] if self.fit_intercept else np.zeros(len(self.classes_))
+        self.n_iter_ = minimum.iterations
         return self
 
     def _logits(self, X: npt.ArrayLike) -> npt.NDArray[np.float64]:  # noqa: N803  scikit-learn's name

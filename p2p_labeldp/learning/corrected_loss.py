@@ -143,7 +143,7 @@ def minimise(loss: SoftLoss, *, tolerance: float = TOLERANCE, max_iterations: in
     """
     from scipy import optimize
 
-    found = optimize.minimize(
+    result = optimize.minimize(
         loss,
         np.zeros(loss.shape).ravel(),
         jac=True,
@@ -152,9 +152,9 @@ def minimise(loss: SoftLoss, *, tolerance: float = TOLERANCE, max_iterations: in
         options={"maxiter": max_iterations, "maxfun": 4 * max_iterations, "gtol": tolerance, "ftol": 1e-15},
     )
     return Minimum(
-        weights=found.x.reshape(loss.shape),
-        value=float(found.fun),
-        iterations=int(found.nit),
+        weights=result.x.reshape(loss.shape),
+        value=float(result.fun),
+        iterations=int(result.nit),
         # If rounding stops the solver first, the gradient cannot get smaller, so the fit has converged.
-        converged=bool(found.success),
+        converged=bool(result.success),
     )

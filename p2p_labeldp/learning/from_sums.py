@@ -44,10 +44,11 @@ def fit(features: Reals, sums: Reals, *, deviation: float, rng: np.random.Genera
     def fitted(noisy: Reals, l2: float) -> Reals:
         return minimise(loss(noisy, l2), tolerance=TOLERANCE).weights
 
-    more, least, chosen = deviation * rng.standard_normal(sums.shape), math.inf, PENALTIES[0]
+    extra_noise = deviation * rng.standard_normal(sums.shape)
+    best_risk, best_l2 = math.inf, PENALTIES[0]
     for l2 in PENALTIES:
-        risk = sum(loss(sums - z, 0.0)(fitted(sums + z, l2).ravel())[0] for z in (more, -more))
-        if risk > least:
+        risk = sum(loss(sums - z, 0.0)(fitted(sums + z, l2).ravel())[0] for z in (extra_noise, -extra_noise))
+        if risk > best_risk:
             break
-        least, chosen = risk, l2
-    return fitted(sums, chosen)
+        best_risk, best_l2 = risk, l2
+    return fitted(sums, best_l2)

@@ -95,8 +95,8 @@ class ProjectedSGD:
         The last step rounds the weights to a grid, which adds sqrt(dimension) grid steps to the sensitivity. This
         matters most for the first example, whose effective sensitivity is only ``label_sensitivity`` / sqrt(steps).
         """
-        hidden = self.label_sensitivity() / math.sqrt(max(1, steps))
-        rounded = enlarged(self.noise_scale, sensitivity=hidden, rounding=math.sqrt(dimension))
+        sensitivity = self.label_sensitivity() / math.sqrt(max(1, steps))
+        rounded = enlarged(self.noise_scale, sensitivity=sensitivity, rounding=math.sqrt(dimension))
         return self.learning_rate * rounded
 
 

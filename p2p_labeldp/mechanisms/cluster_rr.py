@@ -168,12 +168,12 @@ class ClusterRR:
         """Releases noisy labels; see ``LabelMechanism``."""
         noisy = np.empty(len(labels), dtype=np.int64)
         distributions = np.empty((count, self.num_classes))
-        every = members_of(labels, clusters, num_classes=self.num_classes, count=count)
-        for cluster, members in enumerate(every):
-            own = labels[members].astype(np.int64)
-            q = self.distribution(np.bincount(own, minlength=self.num_classes).tolist(), rng)
+        by_cluster = members_of(labels, clusters, num_classes=self.num_classes, count=count)
+        for cluster, members in enumerate(by_cluster):
+            true_labels = labels[members].astype(np.int64)
+            q = self.distribution(np.bincount(true_labels, minlength=self.num_classes).tolist(), rng)
             redraw = Redraw(redraw_probability=self.redraw_probability, distribution=q)
-            noisy[members] = redraw.randomize(own, draw_words(len(own), rng))
+            noisy[members] = redraw.randomize(true_labels, draw_words(len(true_labels), rng))
             distributions[cluster] = [float(probability) for probability in q]
         return Released(labels=noisy, distributions=distributions, correction=self.correction)
 

@@ -190,9 +190,9 @@ class MaskedCounts:
         Raises:
             ConfigurationError: A cluster is too small to be a group.
         """
-        together = self.is_one_group(peers := sum(sizes))
-        known = {size: self.group(size) for size in ({peers} if together else set(sizes)) if size}
-        return {cluster: known[peers if together else size] for cluster, size in enumerate(sizes) if size}
+        one_group = self.is_one_group(peers := sum(sizes))
+        by_size = {size: self.group(size) for size in ({peers} if one_group else set(sizes)) if size}
+        return {cluster: by_size[peers if one_group else size] for cluster, size in enumerate(sizes) if size}
 
     def release(
         self,
@@ -212,14 +212,14 @@ class MaskedCounts:
             rng: Seeds the noise if ``words`` is None. A ``SystemRandom`` gives unseeded noise instead.
             words: Source of random integers for the noise, with which all engines draw the same noise.
         """
-        every = list(members_of(labels, clusters, num_classes=self.num_classes, count=count))
-        sizes = np.array([len(members) for members in every], dtype=np.int64)
+        by_cluster = list(members_of(labels, clusters, num_classes=self.num_classes, count=count))
+        sizes = np.array([len(members) for members in by_cluster], dtype=np.int64)
         counts = np.zeros((count, self.num_classes), dtype=np.int64)
         np.add.at(counts, (clusters, labels), 1)
         words = words or ShareWords(None if isinstance(rng, random.SystemRandom) else rng.getrandbits(64))
         counts = self.counts(counts[:, -self.numbers :] + self._noise(clusters, sizes.tolist(), words), sizes)
         drawn = np.empty(len(labels), dtype=np.int64)
-        for cluster, members in enumerate(every):
+        for cluster, members in enumerate(by_cluster):
             drawn[members] = drawn_labels(counts[cluster].tolist(), size=len(members), cluster=cluster)
         return Released(labels=drawn, distributions=nearest_distributions(counts, sizes), correction=0.0, counts=counts)
 
@@ -260,8 +260,8 @@ class MaskedCounts:
     def _noise(self, clusters: Labels, sizes: list[int], words: ShareWords) -> npt.NDArray[np.int64]:
         """Returns the sum of all members' shares for each count, shape (C, K), or (C, 1) with two classes."""
         noise = np.zeros((len(sizes), self.numbers), dtype=np.int64)
-        together = self.is_one_group(len(clusters))
-        width = 2 * (noise.size if together else noise.shape[1])
+        one_group = self.is_one_group(len(clusters))
+        width = 2 * (noise.size if one_group else noise.shape[1])
         honest = np.zeros(len(sizes), dtype=np.int64)
         for cluster, group in self.groups(sizes).items():
             honest[cluster] = group.honest
@@ -272,7 +272,7 @@ class MaskedCounts:
             for shares in np.unique(honest[own]).tolist():
                 members = np.flatnonzero(honest[own] == shares)
                 share = self._shares(shares, block[members], members + start, words)
-                if together:
+                if one_group:
                     noise += share.sum(axis=0).reshape(noise.shape)
                 else:
                     np.add.at(noise, own[members], share)
@@ -284,8 +284,8 @@ class MaskedCounts:
         """Returns the noise shares of ``peers``, one row per peer. Each entry uses two random integers of ``block``."""
         width = block.shape[1]
 
-        def further(at: int) -> Iterator[int]:
-            return words.further(int(peers[at // width]), at % width)
+        def further(index: int) -> Iterator[int]:
+            return words.further(int(peers[index // width]), index % width)
 
         drawn = polya(self.noise_scale, honest).draw(block, further)
         return drawn[:, 0::2] - drawn[:, 1::2]

@@ -82,7 +82,7 @@ class Redraw:
         share = Fraction(self.redraw_probability)
         outputs, last, end = [], [], 0
         for label, probability in enumerate(self.distribution):
-            width = -(-share * probability * WORDS // 1)
+            width = math.ceil(share * probability * WORDS)
             if width and end < WORDS:
                 end = min(WORDS, end + width)
                 outputs.append(label)
@@ -109,7 +109,7 @@ class Redraw:
 
     def randomize(self, labels: Labels, words: Words) -> Labels:
         """Returns noisy labels in the shape and type of ``labels``. ``words`` has a random 64-bit integer per label."""
-        at = np.searchsorted(self._last, words)
-        redrawn = at < len(self._last)
-        fresh = self._outputs[np.minimum(at, len(self._last) - 1)]
+        index = np.searchsorted(self._last, words)
+        redrawn = index < len(self._last)
+        fresh = self._outputs[np.minimum(index, len(self._last) - 1)]
         return np.where(redrawn, fresh, labels).astype(labels.dtype)

@@ -144,8 +144,7 @@ class RoundedGaussian:
         The Taylor series of exp(-t^2 / (2 S^2)) around x + 1/2 is integrated term by term. The derivatives are Hermite
         polynomials of u = (x + 1/2) / S over powers of S; those of odd order cancel.
         """
-        with localcontext() as context:
-            context.prec = 60
+        with localcontext(prec=60):
             u, scale = (x + Decimal("0.5")) / self.scale, Decimal(self.scale)
             previous, hermite, total, weight = Decimal(1), u, Decimal(1), Decimal(1)
             for k in range(1, 12):
@@ -190,8 +189,7 @@ class RoundedGaussian:
         Decimal arithmetic gives the same tables, and so the same noise from the same words, on every platform.
         """
         widths, floors, sure = [self.reach], [Decimal(0)], []
-        with localcontext() as context:
-            context.prec = 40
+        with localcontext(prec=40):
             area = Decimal(self.area.numerator) / self.area.denominator
             while True:
                 top = floors[-1] + area / widths[-1]

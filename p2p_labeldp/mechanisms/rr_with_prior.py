@@ -68,8 +68,8 @@ class RRWithPrior:
             )
         order = np.argsort(-p, kind="stable")
         others = np.arange(self.num_classes)  # k - 1
-        kept = np.cumsum(p[order]) / (1.0 + others * math.exp(-self.epsilon))
-        return order[: int(kept.argmax()) + 1].astype(np.int64)
+        keep_probability = np.cumsum(p[order]) / (1.0 + others * math.exp(-self.epsilon))
+        return order[: int(keep_probability.argmax()) + 1].astype(np.int64)
 
     def channel(self, prior: npt.ArrayLike) -> npt.NDArray[np.float64]:
         """Returns ``channel[i, j]`` = P(output j | input i) for a prior, shape (K, K)."""

@@ -56,8 +56,8 @@ class OneStageRR:
     def calibrated(cls, *, num_classes: int, epsilon: float, noise_share: float = NOISE_SHARE) -> OneStageRR:
         """Returns the mechanism that spends the share ``noise_share`` of ``epsilon``, in (0, 1), on noisy counts."""
         counts = ClusterRR.calibrated(num_classes=num_classes, epsilon=epsilon, floor=0.0, noise_share=noise_share)
-        left = just_below(epsilon - counts.epsilon_noise)
-        return cls(counts=counts, told=RRWithPrior(num_classes=num_classes, epsilon=left))
+        remaining = just_below(epsilon - counts.epsilon_noise)
+        return cls(counts=counts, told=RRWithPrior(num_classes=num_classes, epsilon=remaining))
 
     @property
     def num_classes(self) -> int:
@@ -77,8 +77,7 @@ class OneStageRR:
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:
         """Releases noisy labels; see ``LabelMechanism``."""
         noisy = np.empty(len(labels), dtype=np.int64)
-        every = members_of(labels, clusters, num_classes=self.num_classes, count=count)
-        for members in every:
+        for members in members_of(labels, clusters, num_classes=self.num_classes, count=count):
             own = labels[members].astype(np.int64)
             prior = self.counts.distribution(np.bincount(own, minlength=self.num_classes).tolist(), rng)
             noisy[members] = self.told.randomize(own, [float(p) for p in prior], draw_words(len(own), rng))
@@ -127,9 +126,8 @@ class TwoStageRR:
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:
         """Releases noisy labels; see ``LabelMechanism``."""
         noisy = np.empty(len(labels), dtype=np.int64)
-        every = members_of(labels, clusters, num_classes=self.num_classes, count=count)
         threshold = np.uint64(Fraction(self.first_share) * (1 << 64) // 1)
-        for members in every:
+        for members in members_of(labels, clusters, num_classes=self.num_classes, count=count):
             own = labels[members].astype(np.int64)
             early = draw_words(len(own), rng) < threshold
             noisy[members[early]] = self._first.randomize(own[early], draw_words(int(early.sum()), rng))

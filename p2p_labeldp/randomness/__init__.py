@@ -282,9 +282,9 @@ def probes(choices: Randomness, *, round_id: bytes, roster: bytes) -> random.Ran
 
     An implementation of ``Randomness`` for version 0.1 has no method ``probes``, so its gossip generator is used.
     """
-    own = getattr(choices, "probes", None)
-    found: random.Random = choices.gossip() if own is None else own(round_id=round_id, roster=roster)
-    return found
+    method = getattr(choices, "probes", None)
+    generator: random.Random = choices.gossip() if method is None else method(round_id=round_id, roster=roster)
+    return generator
 
 
 def curator(seed: int | None) -> random.Random:

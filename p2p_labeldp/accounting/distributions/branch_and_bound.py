@@ -174,20 +174,20 @@ def worst_count(
         tolerance: Takes the largest exact value found so far, and returns by how much the result may exceed it.
         budget: Largest total cost.
     """
-    covered, spent = evaluate(0, pool - 1, False, 0.0)
-    if covered <= tolerance(0.0):  # no loss at any count: reports are pure noise, or delta exceeds total variation
-        return Worst(value=covered, first=0, last=pool - 1)
-    found: dict[int, float] = {}
+    overall_bound, spent = evaluate(0, pool - 1, False, 0.0)
+    if overall_bound <= tolerance(0.0):  # no loss: reports are pure noise, or delta exceeds total variation
+        return Worst(value=overall_bound, first=0, last=pool - 1)
+    exact: dict[int, float] = {}
 
     def single(k: int) -> float:
         nonlocal spent
-        if k not in found:
-            found[k], cost = evaluate(k, k, False, 0.0)
+        if k not in exact:
+            exact[k], cost = evaluate(k, k, False, 0.0)
             spent += cost
-        return found[k]
+        return exact[k]
 
     _climb(single, pool)
-    best = max(found.values())
+    best = max(exact.values())
     pending: list[tuple[float, int, int, bool]] = []  # a heap: (-bound, low, high, fine)
 
     def bound(low: int, high: int, fine: bool, at_most: float) -> None:
@@ -200,7 +200,7 @@ def worst_count(
         heapq.heappush(pending, (-min(value, at_most), low, high, fine))
 
     for low, high in _partition(pool):
-        bound(low, high, False, covered)
+        bound(low, high, False, overall_bound)
     while pending and -pending[0][0] > best + tolerance(best) and spent < budget:
         largest, low, high, fine = heapq.heappop(pending)
         if not fine:
@@ -210,7 +210,7 @@ def worst_count(
         edges = sorted({low, low + round(cut), low + round(2 * cut), high + 1})
         for first, after in pairwise(edges):
             bound(first, after - 1, fine, -largest)
-    attained = [k for k, value in found.items() if value >= best * (1 - TIE)]
+    attained = [k for k, value in exact.items() if value >= best * (1 - TIE)]
     open_bound = -pending[0][0] if pending else 0.0
     return Worst(value=max(best, open_bound), first=min(attained), last=max(attained))
 
@@ -261,17 +261,17 @@ def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> f
     floor, the best c has a likelihood ratio of at least e^floor, so larger c are skipped.
     """
     least = math.exp(floor)
-    room = delta - block.exceeded
+    allowed = delta - block.exceeded
     tails = []
     for probability, mixture in block.cells:
         zero, one, omitted = _cumulated(mixture, tail, least)
         tails.append((probability * zero, probability * one))
-        room -= probability * omitted
-    if room <= 0:
+        allowed -= probability * omitted
+    if allowed <= 0:
         return math.inf
     y = least
     for _ in range(100):
-        excess, slope = -room, 0.0
+        excess, slope = -allowed, 0.0
         for zero, one in tails:
             gains = zero - y * one
             c = int(gains.argmax())
@@ -283,7 +283,7 @@ def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> f
         if slope == 0:
             return math.inf
         y = max(math.nextafter(y, math.inf), y + excess / slope)
-        if excess <= 1e-13 * room:
+        if excess <= 1e-13 * allowed:
             return math.log(y) * (1 + 1e-12) + 1e-15
     return math.inf
 
@@ -319,12 +319,12 @@ def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
     zero_sum = one_sum = 0.0
     largest = 0.0
     for block in walk(mixture, tail):
-        room = (delta - block.omitted) * math.exp(2 * LOG_SCALE)
+        allowed = (delta - block.omitted) * math.exp(2 * LOG_SCALE)
         zero = zero_sum + np.cumsum((1 - f) * block.zero + f * block.one)
         one = one_sum + np.cumsum(f * block.zero + (1 - f) * block.one)
         zero_sum, one_sum = float(zero[-1]), float(one[-1])
         with np.errstate(divide="ignore", invalid="ignore", over="ignore"):
-            quotient = np.where(zero > room, (zero - room) / one, 0.0)
+            quotient = np.where(zero > allowed, (zero - allowed) / one, 0.0)
         top = float(quotient.max())
         largest = max(largest, top)
         if float(quotient[-1]) < largest or (block.zero[-1] < block.one[-1]):

@@ -62,11 +62,11 @@ def accounted(cluster: Cluster, most_variance: float = MOST_VARIANCE) -> Cluster
     It is ``cluster`` itself, or a permutation of the same flipped labels, which reveals more than any number of
     reports. From ``MANY_ROUNDS`` rounds on, epsilon of the permutation is at most 2.5 % larger.
     """
-    by_member = cluster.flip_probability * (1 - cluster.flip_probability)
+    flip_variance = cluster.flip_probability * (1 - cluster.flip_probability)
     if cluster.reports is None:
-        return cluster if cluster.pool * by_member <= most_variance else None
+        return cluster if cluster.pool * flip_variance <= most_variance else None
     many = cluster.reports >= MANY_ROUNDS * cluster.pool
-    if cluster.reports * by_member <= (most_variance / 5 if many else most_variance):
+    if cluster.reports * flip_variance <= (most_variance / 5 if many else most_variance):
         return narrow(cluster)
     return accounted(replace(cluster, reports=None), most_variance) if cluster.reports > cluster.pool else None
 
@@ -99,11 +99,11 @@ def _budget(cluster: Cluster) -> int:
 @lru_cache(maxsize=1024)
 def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
     """Returns the cluster's delta at ``epsilon``, for the worst pair of neighbouring data sets."""
-    found = accounted(cluster)
-    if found is None:
+    tractable = accounted(cluster)
+    if tractable is None:
         delta = fair_bits.deltas(cluster.pool, cluster.flip_probability, np.array([epsilon]))
         return _loss(epsilon, float(delta[0]), cluster.pool, 0, cluster.pool - 1)
-    cluster = found
+    cluster = tractable
     f, p = cluster.flip_probability, cluster.pool
     local = local_delta(f, epsilon)
     first, last, value = 0, p - 1, 0.0
@@ -128,11 +128,11 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
 @lru_cache(maxsize=1024)
 def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
     """Returns the smallest epsilon at ``delta`` that holds for all true labels; infinite if there is none."""
-    found = accounted(cluster)
-    if found is None:
+    tractable = accounted(cluster)
+    if tractable is None:
         bound = fair_bits.epsilon(cluster.pool, cluster.flip_probability, delta)
         return _loss(bound, delta, cluster.pool, 0, cluster.pool - 1)
-    cluster = found
+    cluster = tractable
     f, p = cluster.flip_probability, cluster.pool
     local = local_epsilon(f)
     first, last, value = 0, p - 1, 0.0

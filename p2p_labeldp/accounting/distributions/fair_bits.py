@@ -60,8 +60,8 @@ def deltas(size: int, flip_probability: float, epsilons: Floats) -> Floats:
     last = np.floor((bits + 1) / (1 + odds))
     zero = special.bdtr(last, bits, 0.5)
     one = np.where(last > 0, special.bdtr(np.maximum(last - 1, 0), bits, 0.5), 0.0)
-    found: Floats = np.minimum(keep, keep * (zero * (1 + ERROR) - odds * one * (1 - ERROR)) + TAIL)
-    return found
+    bounds: Floats = np.minimum(keep, keep * (zero * (1 + ERROR) - odds * one * (1 - ERROR)) + TAIL)
+    return bounds
 
 
 def epsilon(size: int, flip_probability: float, delta: float) -> float:

@@ -73,8 +73,8 @@ class Pool:
         """Splits the possible numbers of true ones, 0 .. size - 1, into chunks, and yields them in order."""
         for first in range(0, self.size, CHUNK):
             last = min(first + CHUNK, self.size) - 1
-            flipped, stay = self._flips(first, last)
-            yield Chunk(first=first, last=last, low=first - flipped[1] + stay[0], high=last - flipped[0] + stay[1])
+            lost, gained = self._flips(first, last)
+            yield Chunk(first=first, last=last, low=first - lost[1] + gained[0], high=last - lost[0] + gained[1])
 
     def laws(self, chunk: Chunk) -> Floats:
         """Returns P(m flipped ones | k true ones) for a chunk: rows k = first .. last, columns m = low .. high."""
@@ -97,9 +97,9 @@ class Pool:
 
     def _convolve(self, chunk: Chunk) -> Floats:
         f = self.flip_probability
-        flipped, risen = self._flips(chunk.first, chunk.last)
-        ones = pmf(chunk.first, f, *flipped, self.log_scale)[::-1]
-        zeros = pmf(self.size - 1 - chunk.last, f, *risen)
+        lost, gained = self._flips(chunk.first, chunk.last)
+        ones = pmf(chunk.first, f, *lost, self.log_scale)[::-1]
+        zeros = pmf(self.size - 1 - chunk.last, f, *gained)
         common = np.convolve(ones, zeros)  # direct, not by FFT: no digit is lost
         within = laws_within(chunk.last - chunk.first, f)
         spread = within.shape[0] - 1

@@ -50,11 +50,12 @@ class Mixture:
         Entry i is 2^450 P(M = first + i). A mass of at most 6 ``tail`` is truncated.
         """
         f = self.flip_probability
-        flipped = self._binomial_window(self.ones, f, tail, LOG_SCALE)  # count flips: 1 - f would round a tiny f away
-        risen, fair = self._binomial_window(self.zeros, f, tail), self._binomial_window(self.uniform, 0.5, tail)
-        low = self.ones - (flipped[0] + flipped[1].size - 1) + risen[0] + fair[0]
-        distribution = np.convolve(np.convolve(flipped[1][::-1], risen[1]), fair[1])
-        return low, distribution
+        # Count the ones that are flipped, not those that stay: 1 - f would round a tiny f away.
+        first_lost, lost = self._binomial_window(self.ones, f, tail, LOG_SCALE)
+        first_gained, gained = self._binomial_window(self.zeros, f, tail)
+        first_fair, fair = self._binomial_window(self.uniform, 0.5, tail)
+        low = self.ones - (first_lost + lost.size - 1) + first_gained + first_fair
+        return low, np.convolve(np.convolve(lost[::-1], gained), fair)
 
     @staticmethod
     def _binomial_window(members: int, probability: float, tail: float, log_scale: float = 0.0) -> tuple[int, Floats]:
@@ -103,13 +104,13 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
     while start <= r:
         stop = min(start + (BLOCK if 4 * BLOCK <= start <= r - 4 * BLOCK else END_BLOCK), r + 1)
         at_stop = _given_share(r, share, inner, stop) if stop <= r else np.zeros(share.size)
-        kept = _kept(weights, share * r, (start, stop), (at_start, at_stop), tail)
-        if kept.size < share.size:
+        relevant = _relevant_components(weights, share * r, (start, stop), (at_start, at_stop), tail)
+        if relevant.size < share.size:
             omitted += tail
-        powers = np.empty((stop - start, kept.size))
-        powers[0] = at_start[kept]
+        powers = np.empty((stop - start, relevant.size))
+        powers[0] = at_start[relevant]
         centre = max(1, r - start) / (start + 1)
-        ratio = odds[kept] * centre
+        ratio = odds[relevant] * centre
         done = 1
         while done < stop - start:  # doubling: six products of many rows are faster than 63 of one row
             more = min(done, stop - start - done)
@@ -118,14 +119,14 @@ def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
             ratio = ratio * ratio
         counts = np.arange(start, stop - 1, dtype=np.float64)
         scalars = np.concatenate(([1.0], np.cumprod((r - counts) / ((counts + 1) * centre))))
-        distributions = (weights[:, kept] @ powers.T) * scalars
+        distributions = (weights[:, relevant] @ powers.T) * scalars
         if stop == r + 1:
             distributions[:, -1] += weights @ np.where(share >= 1, math.exp(LOG_SCALE), 0.0)
         yield TailBlock(zero=distributions[0], one=distributions[1], omitted=omitted)
         start, at_start = stop, at_stop
 
 
-def _kept(
+def _relevant_components(
     weights: Floats, means: Floats, counts: tuple[int, int], ends: tuple[Floats, Floats], tail: float
 ) -> npt.NDArray[np.int64]:
     """Returns the indices of the binomial components of a mixture that matter within the range ``counts``.
@@ -138,10 +139,7 @@ def _kept(
     heaviest = weights.max(axis=0)
     least = tail / (means.size * BLOCK) * math.exp(LOG_SCALE)
     mode_within = (means > counts[0] - 2) & (means < counts[1] + 2)
-    kept: npt.NDArray[np.int64] = np.flatnonzero(
-        mode_within | (heaviest * np.maximum(*ends) > least * math.exp(LOG_SCALE))
-    )
-    return kept
+    return np.flatnonzero(mode_within | (heaviest * np.maximum(*ends) > least * math.exp(LOG_SCALE)))
 
 
 def _given_share(reports: int, share: Floats, inner: npt.NDArray[np.bool_], count: int) -> Floats:

@@ -117,7 +117,7 @@ def deltas_by_count(pool: Pool, reports: int, epsilon: float) -> Floats:
     keep, lose = coefficients(pool.flip_probability, epsilon)
     if keep <= 0:
         return np.zeros(p)
-    found = np.zeros(p)
+    by_count = np.zeros(p)
     for chunk in pool.chunks():
         last = math.floor((chunk.high + 1) / p * (reports - epsilon * (p - chunk.high - 1)))
         share = chunk.low / p
@@ -126,6 +126,6 @@ def deltas_by_count(pool: Pool, reports: int, epsilon: float) -> Floats:
             continue
         by_share = pmf_by_share(reports, p, (chunk.low, chunk.high + 1), (first, min(last, reports)))
         terms = pool.laws(chunk) @ (keep * by_share[:-1] - lose * by_share[1:])
-        found[chunk.first : chunk.last + 1] = np.maximum(terms, 0.0).sum(axis=1)
-    charged: Floats = np.minimum(found * (1 + ROUNDING) + keep * (pool.omitted + tail), keep)
-    return charged
+        by_count[chunk.first : chunk.last + 1] = np.maximum(terms, 0.0).sum(axis=1)
+    bounds: Floats = np.minimum(by_count * (1 + ROUNDING) + keep * (pool.omitted + tail), keep)
+    return bounds

@@ -74,25 +74,25 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
     the minority label. The first number is 0 if the roster meets its limit in every case.
     """
     pools, unlike = np.zeros_like(rosters.size), np.zeros_like(rosters.size)
-    work = _first_blocks(rosters, lowest_pools(rosters.size, rosters.holding, rosters.room))
-    while work.shape[1]:
-        holds = _ratios(rosters, work) <= 1  # false if an overflow gave NaN
-        roster, first, last, least, most = work[:, ~holds]
+    blocks = _first_blocks(rosters, lowest_pools(rosters.size, rosters.holding, rosters.room))
+    while blocks.shape[1]:
+        holds = _ratios(rosters, blocks) <= 1  # false if an overflow gave NaN
+        roster, first, last, least, most = blocks[:, ~holds]
         most = np.minimum(most, (np.maximum(1, last - rosters.known) - 1) // 2)
         single = (first == last) & (least == most)
         if single.any():
             cases = np.array([roster, first, last, least, most])
             fails = np.flatnonzero(single)[~(_ratios(rosters, cases[:, single], every=True) <= 1)]
             pools[roster[fails]], unlike[roster[fails]] = first[fails], least[fails]
-        left = ~single & (pools[roster] == 0)
-        roster, first, last, least, most = (x[left] for x in (roster, first, last, least, most))
+        undecided = ~single & (pools[roster] == 0)
+        roster, first, last, least, most = (x[undecided] for x in (roster, first, last, least, most))
         by_pool = last - first >= most - least
         middle, half = (first + last) // 2, (least + most) // 2
         lower = (roster, first, np.where(by_pool, middle, last), least, np.where(by_pool, most, half))
         start = np.where(by_pool, least, half + 1)
         upper_first = np.maximum(np.where(by_pool, middle + 1, first), 2 * start + 1 + rosters.known * (start > 0))
         upper = np.array((roster, upper_first, last, start, most))
-        work = np.concatenate((np.array(lower), upper[:, upper[1] <= upper[2]]), axis=1)
+        blocks = np.concatenate((np.array(lower), upper[:, upper[1] <= upper[2]]), axis=1)
     return pools, unlike
 
 
@@ -109,7 +109,7 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
         pool: Number of members that answer, for each case.
         unlike: Number of members with the minority label in the second data set, for each case.
     """
-    found = np.empty(len(roster))
+    deltas = np.empty(len(roster))
     for start in range(0, len(roster), BATCH // 2):
         part = slice(start, start + BATCH // 2)
         i, last = np.tile(roster[part], 2), np.tile(pool[part], 2)
@@ -120,8 +120,8 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
         nodes = _every_node(rosters.size[i], rosters.holding[i], rosters.known)
         by_node = np.maximum(*_deltas(rosters, i, low, last, counts, nodes))
         worst = np.maximum(*np.split(by_node, 2)).sum(axis=1)
-        found[part] = worst + rounding(rosters.size[roster[part]])
-    return found
+        deltas[part] = worst + rounding(rosters.size[roster[part]])
+    return deltas
 
 
 def lowest_pools(size: Ints, holding: Ints, room: Floats) -> Ints:
@@ -167,7 +167,7 @@ def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
     roster, first, last, least, most = blocks
     unknown = np.maximum(1, first - rosters.known)
     low = unknown - (np.minimum(most, (unknown - 1) // 2) - least)
-    found = np.empty(len(roster))
+    ratios = np.empty(len(roster))
     order = np.lexsort((rosters.size[roster], least))
     for start in range(0, len(roster), BATCH):
         part = order[start : start + BATCH]
@@ -177,14 +177,14 @@ def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
         else:
             nodes = _nodes(rosters.size[i], rosters.holding[i], low[part], last[part], rosters.epsilon)
         zeros, ones = _deltas(rosters, i, low[part], last[part], least[part], nodes)
-        found[part] = (np.maximum(zeros.sum(axis=1), ones.sum(axis=1)) + rounding(rosters.size[i])) / rosters.room[i]
-    return found
+        ratios[part] = (np.maximum(zeros.sum(axis=1), ones.sum(axis=1)) + rounding(rosters.size[i])) / rosters.room[i]
+    return ratios
 
 
 def rounding(size: Ints) -> Floats:
     """Returns a bound on the error in delta that the rounding of ln s! causes, for each size s."""
-    charged: Floats = 16 * np.spacing(log_factorials(int(size.max()))[size])
-    return charged
+    error: Floats = 16 * np.spacing(log_factorials(int(size.max()))[size])
+    return error
 
 
 def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints, nodes: Ints) -> tuple[Floats, Floats]:
@@ -251,10 +251,9 @@ def _weights(size: Ints, holding: Ints, low: Ints, last: Ints, nodes: Ints) -> F
 def _tails(trials: Ints, probability: Floats, least: Ints) -> Floats:
     """Returns a tight upper bound on P(Bin(trials, probability) >= least). ``probability`` has one entry per row."""
     q = np.clip(probability, 1e-300, 1 - 1e-12)[:, None]
-    logs = log_factorials(int(trials.max()))
     possible = (least <= trials) & (probability[:, None] > 0)
     k = np.clip(least, 0, trials)
-    first = np.exp(logs[trials] - logs[k] - logs[trials - k] + k * np.log(q) + (trials - k) * np.log1p(-q))
+    first = _binomial(trials, k, q)
     odds = q / (1 - q)
     ratios = [np.maximum(trials - k - i, 0) / (k + i + 1) * odds for i in range(TERMS)]
     series = ratios[-1] < 1
@@ -278,19 +277,14 @@ def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Flo
     Returns:
         (start, probabilities), where ``probabilities[i, j]`` is the probability of the count ``start[i] + j``.
     """
-    logs = log_factorials(int(low.max()))
 
     def flipped(members: Ints) -> tuple[Ints, Floats]:
         width = _half_widths(members * flip * (1 - flip), cut)
         first = np.maximum(0, np.floor(members * flip).astype(np.int64) - width)
         last = np.minimum(members, np.ceil(members * flip).astype(np.int64) + width)
         count = first[:, None] + np.arange(int((last - first).max()) + 1)
-        outside = count > last[:, None]  # a row must not depend on the others
-        count = np.minimum(count, members[:, None])
-        rest = members[:, None] - count
-        distribution = logs[members][:, None] - logs[count] - logs[rest] + count * np.log(flip)[:, None]
-        distribution = np.exp(distribution + rest * np.log1p(-flip)[:, None])
-        distribution[outside] = 0.0
+        distribution = _binomial(members[:, None], count, flip[:, None])
+        distribution[count > last[:, None]] = 0.0  # a row must not depend on the others
         return first, distribution
 
     start, distribution = flipped(low - 1 - unlike)
@@ -300,8 +294,8 @@ def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Flo
     width = zeros.shape[1]
     summed = np.zeros((len(low), distribution.shape[1] + width - 1))
     for column in range(width):
-        place = width - 1 - column
-        summed[:, place : place + distribution.shape[1]] += zeros[:, column, None] * distribution
+        offset = width - 1 - column
+        summed[:, offset : offset + distribution.shape[1]] += zeros[:, column, None] * distribution
     return start + unlike - lost - (width - 1), summed
 
 

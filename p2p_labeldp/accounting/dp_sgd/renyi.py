@@ -59,8 +59,8 @@ def _log_moment_between(order: float, noise_multiplier: float, sampling_probabil
     x = np.arange(-12.0 * z, order + 12.0 * z, step)
     ratio = np.logaddexp(math.log1p(-q), math.log(q) + (2.0 * x - 1.0) / (2.0 * z * z))
     terms = order * ratio - 0.5 * (x / z) ** 2
-    found = float(special.logsumexp(terms)) + math.log(step / (z * math.sqrt(2.0 * math.pi)))
-    return _at_least_0(found) * (1.0 + _LAST_DIGITS) + _QUADRATURE
+    moment = float(special.logsumexp(terms)) + math.log(step / (z * math.sqrt(2.0 * math.pi)))
+    return _at_least_0(moment) * (1.0 + _LAST_DIGITS) + _QUADRATURE
 
 
 def _at_least_0(moment: float) -> float:
@@ -95,8 +95,8 @@ def epsilon(*, noise_multiplier: float, sampling_probability: float, steps: int,
     for order in ORDERS:
         spent = steps * divergence(order, noise_multiplier=noise_multiplier, sampling_probability=sampling_probability)
         # Canonne, Kamath, Steinke 2020, proposition 12
-        found = spent + math.log1p(-1.0 / order) - math.log(delta * order) / (order - 1.0)
-        best = min(best, max(0.0, found))
+        at_order = spent + math.log1p(-1.0 / order) - math.log(delta * order) / (order - 1.0)
+        best = min(best, max(0.0, at_order))
         if order > 64 and spent > best + 1.0:  # divergences grow with the order, and what is added is above -1
             break
     return best

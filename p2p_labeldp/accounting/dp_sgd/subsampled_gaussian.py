@@ -76,8 +76,8 @@ class SubsampledGaussian:
         from dp_accounting import NeighboringRelation
         from dp_accounting.pld import privacy_loss_distribution as pld
 
-        left = check_supported_delta(delta) - CONVOLUTION_ERROR * self.steps
-        if left <= 0:
+        remaining_delta = check_supported_delta(delta) - CONVOLUTION_ERROR * self.steps
+        if remaining_delta <= 0:
             return math.inf
         neighbours = {
             "replace": NeighboringRelation.REPLACE_ONE,
@@ -89,7 +89,7 @@ class SubsampledGaussian:
             value_discretization_interval=self._interval,
             neighboring_relation=neighbours[relation],
         )
-        return float(step.self_compose(self.steps).get_epsilon_for_delta(left))
+        return float(step.self_compose(self.steps).get_epsilon_for_delta(remaining_delta))
 
     def rdp_epsilon(self, delta: float) -> float:
         """Bounds epsilon at ``delta`` for adding or removing one example, using Renyi orders up to 10^6."""
@@ -152,11 +152,11 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
             share = math.log(at_low / aim) / math.log(at_low / at_high)
             chord = low * (high / low) ** share
             middle = chord if low < chord < high else middle
-        found = spent(middle)
-        if found <= epsilon:
-            high, at_high = middle, found
+        at_middle = spent(middle)
+        if at_middle <= epsilon:
+            high, at_high = middle, at_middle
         else:
-            low, at_low = middle, found
+            low, at_low = middle, at_middle
     return high
 
 

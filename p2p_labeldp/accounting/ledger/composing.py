@@ -63,27 +63,27 @@ def losses(releases: Counts, view: str) -> PrivacyLossDistribution:
 
 @lru_cache(maxsize=64)
 def _composed(releases: frozenset[tuple[Release, int]], view: str) -> PrivacyLossDistribution:
-    each = []
+    distributions = []
     for release, times in releases:
         once = release.losses(view)
         if once.get_delta_for_epsilon(math.inf) >= 1 - LEAST_DELTA:  # dp-accounting cannot compose only infinite losses
             return privacy_profile.no_privacy()
-        each.append(once.self_compose(times))
-    return reduce(lambda first, second: first.compose(second), each)
+        distributions.append(once.self_compose(times))
+    return reduce(lambda first, second: first.compose(second), distributions)
 
 
 def kinds(releases: Sequence[AnyRelease]) -> list[AnyRelease]:
     """Replaces releases that differ only in their clusters by one that bounds them all. Keeps length and order."""
-    found: list[AnyRelease] = []
-    places = []
+    distinct: list[AnyRelease] = []
+    indices = []
     for release in releases:
-        for place, known in enumerate(found):
+        for index, known in enumerate(distinct):
             joined = known if known == release else known.joined(release)
             if joined is not None:
-                found[place] = joined
+                distinct[index] = joined
                 break
         else:
-            place = len(found)
-            found.append(release)
-        places.append(place)
-    return [found[place] for place in places]
+            index = len(distinct)
+            distinct.append(release)
+        indices.append(index)
+    return [distinct[index] for index in indices]

@@ -43,10 +43,10 @@ class History:
             ConfigurationError: ``peers`` is empty, or has a missing or repeated id.
         """
         releases = (*self.releases, *more)
-        places = tuple(range(len(self.releases), len(releases)))
+        indices = tuple(range(len(self.releases), len(releases)))
         if peers is None:
-            return replace(self, releases=releases, unnamed=tuple(one + places for one in self.unnamed))
-        changed = {peer: self.of_peer.get(peer, ()) + places for peer in check_peers(peers)}
+            return replace(self, releases=releases, unnamed=tuple(subset + indices for subset in self.unnamed))
+        changed = {peer: self.of_peer.get(peer, ()) + indices for peer in check_peers(peers)}
         return replace(self, releases=releases, of_peer={**self.of_peer, **changed})
 
     def with_same_flips(self, more: LabelRounds) -> History:
@@ -55,8 +55,8 @@ class History:
         Raises:
             UnsupportedComposition: There is no ``LabelRounds``, or the last one has other clusters or parameters.
         """
-        places = [place for place, one in enumerate(self.releases) if isinstance(one, LabelRounds)]
-        last = self.releases[places[-1]] if places else None
+        indices = [index for index, release in enumerate(self.releases) if isinstance(release, LabelRounds)]
+        last = self.releases[indices[-1]] if indices else None
         if not isinstance(last, LabelRounds) or msgspec.structs.replace(last, rounds=more.rounds) != more:
             before = "none was released before" if last is None else f"the last release was: {last.describe()}"
             raise UnsupportedComposition(
@@ -64,7 +64,7 @@ class History:
                 " fresh=False if the labels were flipped anew"
             )
         releases = list(self.releases)
-        releases[places[-1]] = msgspec.structs.replace(last, rounds=last.rounds + more.rounds)
+        releases[indices[-1]] = msgspec.structs.replace(last, rounds=last.rounds + more.rounds)
         return replace(self, releases=tuple(releases))
 
     def epsilon(self, view: str, delta: float) -> float:
@@ -85,23 +85,23 @@ class History:
     def subsets(self) -> set[Subset]:
         """For each label, the indices of the releases that can contain it. Equal index tuples appear only once."""
         own = set(self.of_peer.values()) or {()}
-        return {unnamed + one for unnamed in self.unnamed for one in own}
+        return {unnamed + subset for unnamed in self.unnamed for subset in own}
 
     @cached_property
     def worst_counts(self) -> list[Counter[Release]]:
         """Number of releases of each kind, for each label that could have the largest epsilon."""
         kinds = composing.kinds(self.releases)
-        counts = {frozenset(Counter(kinds[place] for place in subset).items()) for subset in self.subsets}
-        found: list[Counter[Release]] = [Counter(dict(count)) for count in counts]
-        return [one for one in found if not any(one < other for other in found)]
+        counts = {frozenset(Counter(kinds[index] for index in subset).items()) for subset in self.subsets}
+        candidates: list[Counter[Release]] = [Counter(dict(count)) for count in counts]
+        return [candidate for candidate in candidates if not any(candidate < other for other in candidates)]
 
     @property
     def largest_counts(self) -> Counter[Release]:
         """For each kind of release, how many such releases contain the same label, at most."""
-        found: Counter[Release] = Counter()
+        largest: Counter[Release] = Counter()
         for counts in self.worst_counts:
-            found |= counts
-        return found
+            largest |= counts
+        return largest
 
 
 def check_peers(peers: Iterable[Hashable]) -> list[Hashable]:
@@ -113,7 +113,7 @@ def check_peers(peers: Iterable[Hashable]) -> list[Hashable]:
     try:
         ids = [] if isinstance(peers, str | bytes) else list(peers)
         counts = Counter(ids)
-        usable = bool(ids) and all(one is not None and one == one for one in counts)  # NaN differs from itself
+        usable = bool(ids) and all(peer is not None and peer == peer for peer in counts)  # NaN differs from itself
     except TypeError:
         usable = False
     if not usable:

@@ -69,10 +69,9 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             check_flip(members.flip_probability, self.num_classes)
         if self.exchange not in (RESAMPLE, PERMUTE):
             raise ConfigurationError(f"{self.exchange} given; {RESAMPLE} or {PERMUTE} is possible", field="exchange")
-        again = self.rounds > 1 or self.reports is not None
-        if again and (
-            self.exchange == PERMUTE or any(members.holding_minimum is not None for members in self.clusters)
-        ):
+        custom_reports = self.rounds > 1 or self.reports is not None
+        tolerates_loss = any(members.holding_minimum is not None for members in self.clusters)
+        if custom_reports and (self.exchange == PERMUTE or tolerates_loss):
             raise UnsupportedComposition(
                 "rounds above 1, or a value for reports, can be accounted for only if the exchange is 'resample'"
                 " and all members answer"
@@ -119,13 +118,14 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         colluders = colluders_of(view)
         if colluders is None:
             return True
-        return colluders == 0 and self.num_classes == 2 and all(self._is_exact(one) for one in self.clusters)
+        return colluders == 0 and self.num_classes == 2 and all(self._is_exact(members) for members in self.clusters)
 
     def describe(self) -> str:
         """Returns a short text with the cluster sizes and the number of rounds."""
         sizes = sorted({members.size for members in self.clusters})
         size_text = f"{sizes[0]}" if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
-        return f"labels, clusters of {size_text}" + (f", {self.rounds} rounds with the same flips" * (self.rounds > 1))
+        rounds_text = f", {self.rounds} rounds with the same flips" if self.rounds > 1 else ""
+        return f"labels, clusters of {size_text}{rounds_text}"
 
     def _keeps_target(self, view: str, delta: float) -> bool:
         """Returns whether the planned epsilon holds at ``delta``. This is faster than computing epsilon."""
@@ -152,7 +152,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             return local_epsilon(members.flip_probability, self.num_classes)
         if members.holding_minimum is not None:
             return planning.roster_epsilon(*_roster(members), delta, colluders, num_classes=self.num_classes)
-        stated = views(
+        guarantees = views(
             cluster_size=members.size,
             flip_probability=members.flip_probability,
             delta=delta,
@@ -162,7 +162,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             reports=self.reports,
             rounds=self.rounds,
         )
-        return stated[min(colluders, 1)].epsilon
+        return guarantees[min(colluders, 1)].epsilon
 
     def _delta(self, members: Members, colluders: int | None, epsilon: float) -> float:
         if colluders is None or colluders >= members.size:
@@ -183,26 +183,27 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
 
     def _profile(self, members: Members, colluders: int | None) -> Floats:
         """Returns one cluster's delta at each of ``EPSILONS``, against the learner and ``colluders`` members."""
-        alone = privacy_profile.local(self._classes(members, 1, 1))
+        local = privacy_profile.local(self._classes(members, 1, 1))
         if colluders is None or colluders >= members.size:
-            return alone
+            return local
         if members.holding_minimum is not None:
-            alike = self._hidden(self._classes(members, members.size, members.size))
-            levels = np.geomspace(alike[0], LEAST_DELTA, ROSTER_POINTS)  # equal steps in log(delta) interpolate well
-            places = np.unique([0, *np.searchsorted(-alike, -levels), np.count_nonzero(alone)])
-            deltas = [self._delta(members, colluders, float(EPSILONS[place])) for place in places]
-            between: Floats = np.interp(np.exp(EPSILONS), np.exp(EPSILONS[places]), deltas)
-            return between
+            all_answer = self._amplified_profile(self._classes(members, members.size, members.size))
+            # Equal steps in log(delta) interpolate well.
+            levels = np.geomspace(all_answer[0], LEAST_DELTA, ROSTER_POINTS)
+            indices = np.unique([0, *np.searchsorted(-all_answer, -levels), np.count_nonzero(local)])
+            deltas = [self._delta(members, colluders, float(EPSILONS[index])) for index in indices]
+            interpolated: Floats = np.interp(np.exp(EPSILONS), np.exp(EPSILONS[indices]), deltas)
+            return interpolated
         if self.exchange == PERMUTE:
-            return self._hidden(self._classes(members, members.size - colluders, None))
+            return self._amplified_profile(self._classes(members, members.size - colluders, None))
         if colluders:
             group = self._coalition(members, colluders)
-            pool, reports, charged = coalition.not_hit(group)
-            hidden = self._hidden(self._classes(members, pool, reports))
-            return np.minimum(alone, group.hit * alone + (1 - group.hit) * hidden + charged)
-        return self._hidden(self._classes(members, members.size, self._reports(members)))
+            pool, reports, tail_mass = coalition.not_hit(group)
+            amplified = self._amplified_profile(self._classes(members, pool, reports))
+            return np.minimum(local, group.hit * local + (1 - group.hit) * amplified + tail_mass)
+        return self._amplified_profile(self._classes(members, members.size, self._reports(members)))
 
-    def _hidden(self, classes: Classes) -> Floats:
+    def _amplified_profile(self, classes: Classes) -> Floats:
         """Returns the privacy profile of resampling among these members, or of a shuffle if ``reports`` is None."""
         if self.num_classes > 2:
             return privacy_profile.of_classes(classes, shuffled=classes.reports is None)

@@ -60,22 +60,22 @@ EPSILONS: Floats = (_STEPS * INTERVAL).astype(np.float64)
 def pure(epsilon: float) -> Floats:
     """Returns the privacy profile of randomized response, which bounds that of every ``epsilon``-private release."""
     wrong = 1 / (1 + math.exp(min(epsilon, 700.0)))
-    found: Floats = np.maximum(0.0, 1 - wrong - np.exp(EPSILONS) * wrong)
-    return found
+    profile: Floats = np.maximum(0.0, 1 - wrong - np.exp(EPSILONS) * wrong)
+    return profile
 
 
 def of_pair(pair: Pair) -> Floats:
     """Returns the hockey-stick divergence of ``pair.left`` from ``pair.right`` at each of ``EPSILONS``."""
-    seen = pair.left > 0
-    left, right = pair.left[seen], pair.right[seen]
+    support = pair.left > 0
+    left, right = pair.left[support], pair.right[support]
     with np.errstate(divide="ignore"):
         losses = np.log(left) - np.log(right)
     order = np.argsort(-losses, kind="stable")  # the rare, revealing outcomes first: sums of small numbers stay exact
     above = np.searchsorted(-losses[order], -EPSILONS, side="left")
     left_above = np.append(0.0, np.cumsum(left[order]))[above]
     right_above = np.append(0.0, np.cumsum(right[order]))[above]
-    found: Floats = np.maximum(left_above - np.exp(EPSILONS) * right_above, 0.0) * (1 + 1e-11) + pair.omitted
-    return found
+    profile: Floats = np.maximum(left_above - np.exp(EPSILONS) * right_above, 0.0) * (1 + 1e-11) + pair.omitted
+    return profile
 
 
 def is_affordable(cluster: Cluster) -> bool:
@@ -91,12 +91,12 @@ def of_cluster(cluster: Cluster) -> Floats:
     The result is the maximum of these bounds. The ranges are chosen to make it nearly exact at delta = 1/s^2. If the
     variance of the reported ones exceeds ``MOST_VARIANCE``, a looser bound is used, as in ``exact_loss``.
     """
-    found = accounted(cluster, MOST_VARIANCE)
-    if found is None:
+    tractable = accounted(cluster, MOST_VARIANCE)
+    if tractable is None:
         bound = fair_bits.deltas(cluster.pool, cluster.flip_probability, EPSILONS)
         bound.flags.writeable = False
         return bound
-    cluster = found
+    cluster = tractable
     delta = 1 / max(2, cluster.pool) ** 2
     pairs: dict[tuple[int, int], Pair] = {}
 
@@ -152,14 +152,14 @@ def _convex(profile: Floats) -> Floats:
     """
     x, profile = np.append(0.0, np.exp(EPSILONS)), np.append(1.0, profile)
     corners = [0]
-    for at in range(1, profile.size):
+    for index in range(1, profile.size):
         while len(corners) > 1:
             first, second = corners[-2:]
             slope = (profile[second] - profile[first]) / (x[second] - x[first])
-            if profile[at] - profile[first] > slope * (x[at] - x[first]):
+            if profile[index] - profile[first] > slope * (x[index] - x[first]):
                 break
             corners.pop()
-        corners.append(at)
+        corners.append(index)
     lower: Floats = np.interp(x[1:], x[corners], profile[corners])
     return lower
 

@@ -119,8 +119,8 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         total = self.times * self._epsilon_each(view)
         if self.times == 1:
             return total
-        found = self._responses(view).epsilon(delta)
-        return min(total, found) if found < LARGEST_COMPOSED else total
+        composed = self._responses(view).epsilon(delta)
+        return min(total, composed) if composed < LARGEST_COMPOSED else total
 
     def delta(self, view: str, epsilon: float) -> float:
         """Returns the delta of ``times`` composed randomized responses."""
