@@ -79,7 +79,7 @@ SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERAT
 
 
 def learner_arguments(plan: Plan, *, host: str) -> list[str]:
-    """Returns the arguments of a learner in a container, without its key."""
+    """Returns the command-line arguments of the learner's container, except ``--key``."""
     settings = [text for setting in plan.settings for text in ("--set", setting)]
     return [
         *("learner", "/round.toml", *settings, "--listen", f"{host}:{LEARNER_PORT}", "--bind", EVERYWHERE),

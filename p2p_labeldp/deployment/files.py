@@ -24,8 +24,8 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
 
     Args:
         out: The directory.
-        public: Texts by path within ``out``.
-        secret: The same for texts that only the owner may read.
+        public: Text of each public file, by its path relative to ``out``.
+        secret: Text of each file that only its owner may read, by its relative path.
 
     Raises:
         ConfigurationError: The directory is not empty or cannot be written.
@@ -59,5 +59,4 @@ class _Plain(yaml.SafeDumper):
     """Writes shared values in full, without YAML anchors."""
 
     def ignore_aliases(self, data: object) -> bool:
-        """Returns True: no value gets an anchor."""
         return True

@@ -1,9 +1,9 @@
 """Writes the Kubernetes files: a Job for the peers, a headless service for their host names, and the learner's Job.
 
-Each pod of peers sees only its own secrets; its node has those of all its pods. The learner's state and result are in
-a volume claim. The pods of one Job cannot have separate claims, so the peers get a claim only with a storage class that
-allows sharing. Otherwise their state exists as long as the pod: a container that crashes continues, but a lost pod
-loses its ledgers.
+Each pod of peers sees only its own secrets; a Kubernetes node has the secrets of all pods that it runs. The learner's
+state and result are in a volume claim. The pods of one Job cannot have separate claims, so the peers get a claim only
+with a storage class that allows sharing. Otherwise their state exists as long as the pod: a crashed container resumes,
+but a lost pod loses its record of which labels were released.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from p2p_labeldp.deployment.plan import FIRST_PORT, INDEXES, LEARNER_PORT, SECRE
 from p2p_labeldp.errors import ConfigurationError
 
 PEERS, LEARNER = "p2p-peers", "p2p-learner"
-RESTARTS = 1_000_000  # Kubernetes counts those of all pods together, and by default ends the whole Job after 6
+RESTARTS = 1_000_000  # Kubernetes adds up the restarts of all pods, and by default ends the whole Job after 6
 USER = 10_001  # uid in the container image
 _HEALTH = (
     "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
@@ -31,7 +31,7 @@ def shard_host(index: int) -> str:
 
 
 def check(shards: int) -> None:
-    """Checks the number of shards.
+    """Checks that Kubernetes can run ``shards`` containers of peers.
 
     Raises:
         ConfigurationError: An Indexed Job cannot have that many.
@@ -90,9 +90,9 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
 
     Args:
         plan: The deployment.
-        image: The image.
+        image: Name of the container image.
         configuration: Text of the configuration file.
-        storage_class: Storage class of its volume claim. Default: that of the cluster.
+        storage_class: Storage class of its volume claim. Default: that of the Kubernetes cluster.
     """
     pod = _pod(
         LEARNER,
@@ -131,7 +131,7 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
 
 
 def encoded(shard: msgspec.Struct) -> str:
-    """Returns the text of a shard's file."""
+    """Returns the settings of one container of peers as a line of JSON."""
     return msgspec.json.encode(shard).decode() + "\n"
 
 

@@ -39,7 +39,7 @@ START_SECONDS = 2.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
-    """A deployment.
+    """Settings and keys of all containers of one round.
 
     Args:
         settings: Changes to the configuration file for the learner, each as ``section.key=value``.
@@ -53,7 +53,7 @@ class Plan:
 
     @property
     def largest(self) -> int:
-        """Number of peers in the largest shard."""
+        """Largest number of peers in one container."""
         return max(len(shard.peers) for shard in self.shards)
 
     @property
@@ -73,7 +73,7 @@ class Plan:
 
 
 def check_sizes(*, peers: int, shards: int) -> None:
-    """Checks the numbers of peers and shards against the limits that apply to both Compose and Kubernetes.
+    """Checks the numbers of peers and of their containers (shards) against limits common to Compose and Kubernetes.
 
     Raises:
         ConfigurationError: There are fewer than two peers, no shard or an empty one, or more peers in a shard than a
@@ -96,7 +96,7 @@ def check_sizes(*, peers: int, shards: int) -> None:
 
 
 def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IPv4Network | None) -> None:
-    """Checks limits of one computer with Docker.
+    """Checks that Docker can run all containers on one computer.
 
     Args:
         peers: Number of all peers.
@@ -151,7 +151,7 @@ def make(
         peers: Number of all peers.
         hosts: Host name of each container of peers.
         learner: Host name of the learner.
-        examples: One for each peer; by default rows of the configuration's data set.
+        examples: Features and label of each peer; by default rows of the configuration's data set.
         settings: Changes to the configuration file, as given on the command line.
         cores: Number of cores that start the containers.
 
@@ -212,7 +212,7 @@ def make(
 
 
 def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:
-    """Loads the configuration for this number of peers."""
+    """Loads a configuration, applies the overrides in ``settings``, and sets ``data.peers``."""
     return config.load(configuration, [*settings, f"data.peers={peers}"])
 
 

@@ -10,7 +10,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 
 class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Privacy limits of each peer of a shard. The fields match the options of ``peer``."""
+    """Privacy limits of each peer in a container. The fields match the options of the command ``peer``."""
 
     max_epsilon: float | None = None
     max_local_epsilon: float | None = None
@@ -20,14 +20,14 @@ class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
 
 
 class ShardContent(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """An example, as in the example file of ``peer``."""
+    """Features and label of one peer, in the format that the command ``peer`` reads."""
 
     features: list[float]
     label: str
 
 
 class Member(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A peer of a shard. ``key`` is its secret, in hex."""
+    """Settings of one peer in a container. ``key`` is its secret, in hex."""
 
     key: str
     port: int
@@ -47,7 +47,7 @@ class Shard(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
 
 
 def read(file: str) -> Shard:
-    """Reads a shard from a file.
+    """Reads the settings of one container of peers from a JSON file.
 
     Raises:
         ConfigurationError: The file cannot be read or is not a shard. The message never quotes its secrets.

@@ -27,7 +27,7 @@ from p2p_labeldp.randomness import Replay, Secret
 
 
 def of_study(spec: PeerSpec, keys: KeyRing, *, bind: str | None = None) -> PeerSetup:
-    """Returns the setup of a peer of a local run. ``bind`` as in ``PeerSetup``."""
+    """Returns the setup of a peer of a local run. ``bind`` is the address to listen on, if not the peer's host."""
     return PeerSetup(
         keys=keys,
         coins=spec.coins(),
@@ -117,7 +117,7 @@ def peer_specs(
     places: list[tuple[str, int]],
     learner: Address,
 ) -> list[PeerSpec]:
-    """Returns the settings of each peer. ``secrets``, ``ids`` and ``places`` are in the order of the peers."""
+    """Returns each peer's settings. ``secrets``, ``ids`` and ``places`` (host and port) have one entry per peer."""
     everyone = [Address(peer_id, host, port) for peer_id, (host, port) in zip(ids, places, strict=True)]
     return [
         PeerSpec(
@@ -143,7 +143,7 @@ class EngineResult:
 
     Args:
         facts: All public events, in the order of arrival.
-        collected: The learner's data.
+        collected: Rosters and reports that the learner has at the end.
         messages: Number of requests and replies; None for an engine without messages.
         bytes: Their size; None for an engine without a real network.
         seconds: Length of each phase.

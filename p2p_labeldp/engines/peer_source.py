@@ -38,7 +38,7 @@ Array = npt.NDArray[np.integer[Any]]
 
 
 def unwatched(rounds: int, of: int) -> None:
-    """Ignores progress."""
+    """Default progress callback, which does nothing."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,14 +47,14 @@ class NetworkSource:
 
     Args:
         engine: One of ``ENGINES``.
-        cluster_size: s, from 2 to the largest size of a roster.
+        cluster_size: Number of members of each cluster, from 2 to ``MAX_CLUSTER_SIZE``.
         flip_probability: Probability that a member flips its label.
         seed: Seed of the run. Each round's seed derives from it, the cluster size and the round's number.
         peers: Largest number of peers in a round. A round has at least one cluster.
         playing: Called when a round begins, with its number and the number of rounds.
 
     Raises:
-        ConfigurationError: An engine that does not exist, or a number out of range.
+        ConfigurationError: The engine is unknown, or a number is out of range.
     """
 
     engine: str
@@ -92,7 +92,7 @@ class NetworkSource:
 
         Raises:
             ConfigurationError: ``labels`` has another shape.
-            TransportError: Processes that could not be started.
+            TransportError: The processes could not be started.
         """
         if labels.ndim != 2 or labels.shape[1] != self.cluster_size or len(labels) % self.clusters:
             raise ConfigurationError(

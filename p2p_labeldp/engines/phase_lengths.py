@@ -19,7 +19,7 @@ LEAST_PERIOD_SECONDS = 0.5  # with a shorter period, waking up a process costs m
 TICKS_A_CORE = 100  # gossip exchanges per second and core; each takes 4 ms of CPU time, and half of the time stays free
 JOIN_SECONDS = 6.0  # in which waiting peers notice that the round is open
 JOIN_PERIODS = 9  # then almost all of 455 peers in 10 clusters have all records; the others get them after the roster
-FEW_CLUSTERS = 20  # for so many clusters, the time above is enough
+FEW_CLUSTERS = 20  # the join time above is enough for up to this many clusters
 CLUSTERS_A_PERIOD = 5  # further clusters per additional period; without it, 500 of 5,000 peers in 50 clusters got lost
 COMMITS_A_SECOND = 40  # peers that check their roster (15 ms of CPU time) and request a label (about as much)
 CLOSINGS_A_SECOND = 25  # peers that finish about six exchanges (15 ms of CPU time); half of the time stays free
@@ -33,10 +33,10 @@ class Pace:
 
     Args:
         gossip_period: Pause between two gossip exchanges of a peer.
-        join: Until the learner signs the rosters.
-        exchange: For label requests.
-        closing: For ready records.
-        report: For reports.
+        join: Time for peers to join, until the learner signs the rosters.
+        exchange: Time to request and send flipped labels.
+        closing: Time for members to announce whether they hold an answer.
+        report: Time to send the reports to the learner.
     """
 
     gossip_period: float
@@ -60,7 +60,7 @@ class Pace:
 def phases(
     *, peers: int, engine: str, clusters: int = 1, gossip_period: float | None = None, cores: float | None = None
 ) -> Pace:
-    """Returns the default lengths for a number of peers.
+    """Returns the default gossip period and phase lengths for a number of peers.
 
     Args:
         peers: Number of peers in the round.
@@ -87,7 +87,7 @@ def phases(
 
 def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs: int = 0) -> Pace:
     """Returns the length of each phase: the value in ``config`` if it is set, otherwise the default of ``phases``. On
-    the engine ``processes``, the defaults are extended by the time to compute ``pairs`` pair masks of masked sums."""
+    the engine ``processes``, the defaults are extended by the time to compute ``pairs`` pairwise masks."""
     more = pairs / PAIRS_A_SECOND if engine == "processes" else 0.0
     given = config.exchange.deadlines
     chosen = phases(

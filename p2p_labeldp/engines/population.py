@@ -1,8 +1,8 @@
 """Engine ``population``: computes a round for all peers at once with NumPy arrays, without messages.
 
-``play`` accepts any clusters and returns every choice. Tests compare the other engines with it. ``count_ones`` needs
-equal, contiguous clusters and returns only what the learner can distinguish. Its memory is constant, so it is used for
-audits and for 10^7 peers and more.
+``play`` accepts any clusters and returns every flip and selection. Tests compare the other engines with it.
+``count_ones`` needs equal, contiguous clusters and returns only each cluster's number of reports with label 1, which is
+all that the learner can distinguish. Its memory is constant, so it is used for audits and for 10^7 peers and more.
 
 Peers have the indices 0 .. n - 1. Peer i uses the same 64-bit random numbers, or words, as in any other engine
 (``randomness.bulk_label_words``): word 0 decides its flip, and word 1 selects a member of its cluster, sorted by index.

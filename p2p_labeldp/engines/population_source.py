@@ -20,20 +20,20 @@ Array = npt.NDArray[np.integer[Any]]
 
 
 def unwatched(rounds: int) -> None:
-    """Ignores progress."""
+    """Default progress callback, which does nothing."""
 
 
 @dataclass(slots=True, kw_only=True)
 class PopulationSource:
     """Runs one cluster as often as an audit needs. Each call has its own round number, and so its own random choices.
 
-    Within a call, repetition c has the s peers from number c * s on, so that the repetitions are independent.
+    Within a call, repetition c uses the random numbers of peers c s to c s + s - 1, so repetitions are independent.
 
     Args:
         cluster_size: Number of members, s.
         flip_probability: Probability that a member flips its label.
         seed: Seed of all random choices.
-        exchange: ``resample``, or ``permute``, which an audit of the resampling must catch.
+        exchange: ``resample``, or ``permute`` to test that an audit notices the wrong mechanism.
         first_round: Round number of the first draw, to keep apart sources that share a seed.
         drawn: Called after each batch of rounds with the number of rounds in it.
     """

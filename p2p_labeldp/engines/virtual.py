@@ -102,7 +102,7 @@ def transparent_keys(secret: bytes) -> KeyRing:
 
 
 class Killed(Exception):
-    """Raised by a store to crash its peer or learner at this event, as with ``kill -9``."""
+    """Simulates ``kill -9`` of a peer or learner. Its ``store`` callback raises this while it stores an event."""
 
 
 class _Node:
@@ -155,7 +155,7 @@ class VirtualNetwork:
         del self._nodes[peer_id]
 
     def request(self, to: bytes, message: AnyMessage, sender: bytes) -> Message | None:
-        """Delivers a request of a peer that is not added yet, and returns the reply. Both take no time."""
+        """Delivers a request of a peer that is not yet on the network, and returns the reply, without latency."""
         node = self._nodes[to]
         reply = node.machine.receive(message, sender, self.now)
         self.messages += 2

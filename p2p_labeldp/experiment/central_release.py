@@ -22,7 +22,7 @@ from p2p_labeldp.randomness import ShareWords
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class CentralRelease:
-    """One release of all labels.
+    """Output of a mechanism that randomizes all peers' labels in one step.
 
     Args:
         mechanism: The mechanism.
@@ -39,7 +39,7 @@ class CentralRelease:
     counts: npt.NDArray[np.int64] | None = None
 
     def counted(self) -> list[Counted]:
-        """Returns the noisy counts as events; none for other mechanisms."""
+        """Returns an event with each cluster's noisy class counts; empty unless the mechanism is ``masked_counts``."""
         sizes, rows = np.bincount(self.clusters).tolist(), [] if self.counts is None else self.counts.tolist()
         return [Counted(peer="learner", cluster=i, members=sizes[i], counts=tuple(row)) for i, row in enumerate(rows)]
 

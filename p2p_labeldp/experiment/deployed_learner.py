@@ -1,4 +1,4 @@
-"""Runs one round with peers of other owners, and trains a model on their reports."""
+"""Runs one round as the learner of independently operated peers, and trains a model on their reports."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ def learn(
 
     Args:
         config: Parameters of the round. The clustering is fitted to the public features of its data set, whose labels
-            only measure the model.
-        setup: The learner. If it has a sink, events go there instead of ``say``. The caller erases the round from its
-            state file after it has saved the result.
+            are used only to evaluate the model.
+        setup: The learner's keys, address and state file. If it has a ``sink``, events go there instead of to ``say``.
+            After saving the result, the caller must erase the round from the state file.
         say: Receives lines of progress.
         stopping: Ends the round early.
-        progress: Receives the progress too. The number of peers is unknown and given as 0.
+        progress: Is notified of each stage and event. The number of peers is unknown and given as 0.
 
     Raises:
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
@@ -130,7 +130,7 @@ def learn_from_peers(
         say: Receives lines of progress.
         stopping: Ends the round early.
         on_fact: Receives each event, in place of ``say``.
-        progress: Receives the progress too.
+        progress: Is notified of each stage and event.
         setup: ``host``, ``port`` and further fields of ``LearnerSetup``.
     """
     from p2p_labeldp.network.learner import LearnerSetup

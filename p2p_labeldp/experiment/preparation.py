@@ -38,8 +38,8 @@ from p2p_labeldp.results import central_mechanisms, feature_sums
 PUBLIC_SEED = 0
 """Seed of public random choices: which rows are held out, and where KMeans starts."""
 _GRAPH_PEERS = 20_000
-"""Up to so many peers, the population engine builds the graph of first contacts although it needs none. It then refuses
-the same graphs as the other engines. A graph in a file is always read."""
+"""Up to this many peers, the population engine builds the graph of first contacts although it needs none. It then
+refuses the same graphs as the other engines. A graph in a file is always read."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -49,9 +49,9 @@ class Prepared:
     Args:
         config: Its configuration.
         engine: One of ``ENGINES``.
-        split: The data.
+        split: Training rows, one per peer, and held-out rows.
         clusters: Cluster of each peer, shape (n,).
-        sizes: Members of each cluster, shape (count,).
+        sizes: Number of members of each cluster, shape (count,).
         study: Input of the engines.
         pace: The lengths of the round's phases.
         seconds: Duration of the preparation.
@@ -76,7 +76,7 @@ class Prepared:
 
     @property
     def deployed_terms(self) -> RoundParameters:
-        """Parameters of the same round between peers of different owners, whose number is unknown."""
+        """The round's parameters, adapted to a deployment, in which the number of peers is not known in advance."""
         quorum, masking = self.config.exchange.quorum or 0, self.study.terms.masking
         if masking is not None:  # the rows of the public data say nothing about the number of peers
             assert isinstance(self.mechanism, MaskedCounts)
@@ -101,8 +101,8 @@ def prepare(
         engine: One of ``ENGINES``.
         seed: Seed of the run, 0 to 2^64 - 1; None takes random values from the operating system.
         table: A user's table, in place of the configured data.
-        data_directory: Directory of the image sets; ``local_files`` has the default. It is not in the configuration,
-            because it must not change its hash.
+        data_directory: Directory of the image data sets; see ``local_files`` for the default. It is a separate argument
+            so that it does not affect the configuration's hash.
         public_seed: Seed of public random choices, if there is no ``seed``.
         clustered: The clusters of the same rows with the same configuration and seed, if they are known already.
 
@@ -192,7 +192,7 @@ def prepare(
 
 
 def _masking(mechanism: MaskedCounts, sizes: npt.NDArray[np.int64], engine: str) -> tuple[Masking, int]:
-    """Returns the manifest's parameters of masked counts, and the number of pair masks of all peers."""
+    """Returns the manifest's parameters of masked counts, and the number of pairwise masks of all peers."""
     with renaming_field({key: f"mechanism.{key}" for key in ("one_group", "tolerated_loss", "colluding_share")}):
         groups = mechanism.groups(sizes.tolist())
         if engine != "population":
@@ -221,14 +221,14 @@ def _read(data: Data, version: tuple[int, int]) -> UserTable:
 
 
 def own_table(config: Config) -> UserTable | None:
-    """Returns the table that a configuration names, which is read only once; None if it names a data set."""
+    """Reads and caches the user's table that a configuration names. Returns None for a built-in data set."""
     data = config.data
     if data.csv is None:
         return None
     try:
         status = os.stat(data.csv)
         version = status.st_mtime_ns, status.st_size
-    except (OSError, ValueError):  # reading it says why
+    except (OSError, ValueError):  # ``_read`` then reports the error
         version = 0, 0
     return _read(msgspec.structs.replace(data, test_share=0.5, peers=None), version)
 
@@ -257,7 +257,7 @@ def fit_clusters(config: Config, split: Split, *, seed: int) -> clustering.Clust
 
 
 def minimum_size(config: Config) -> int:
-    """Returns the smallest size with which a cluster takes part: the configured one, or the peers' limit if larger."""
+    """Returns the size that a cluster needs to take part: the larger of the clustering's and the peers' minimum."""
     return max(config.clusters.minimum_size, config.policy.minimum_size)
 
 

@@ -34,18 +34,18 @@ from p2p_labeldp.results.statement import Basis, Engine
 
 
 class Progress(Protocol):
-    """Receives the progress of an experiment. Calls come from one thread, in this order."""
+    """Receives the progress of an experiment. One thread calls ``playing``, ``happened``, then ``learning``."""
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
-        """The round begins."""
+        """Called when the round begins."""
         ...
 
     def happened(self, fact: Event) -> None:
-        """An event arrived. Only the engine with processes passes events on during the round."""
+        """Called with each event. Only the engine ``processes`` passes events on during the round."""
         ...
 
     def learning(self) -> None:
-        """The round is over; models are trained."""
+        """Called when the round is over and training begins."""
         ...
 
 
@@ -128,7 +128,7 @@ def _account_for_plans(prepared: Prepared) -> None:
 
 
 def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
-    """Returns the data that the round's statement needs."""
+    """Returns the rosters, keys and other data that are needed to write ``guarantee.json``."""
     return Basis(
         engine=Engine(prepared.engine),
         num_classes=len(prepared.split.label_space),
@@ -165,7 +165,7 @@ def _launcher() -> Any:
 
 
 def _population(prepared: Prepared) -> RoundResult:
-    """Runs the round as arrays. A cluster below the minimum abstains, as its peers would on a network."""
+    """Runs the round as arrays. A cluster below the minimum size abstains, as its peers would on a network."""
     if prepared.mechanism is not None:
         return _central(prepared, prepared.mechanism)
     terms, study, exchange = prepared.study.terms, prepared.study, prepared.config.exchange.kind

@@ -1,4 +1,4 @@
-"""Runs an experiment, and saves it with a statement that others can check."""
+"""Runs an experiment, and saves it with a statement of its privacy guarantee that others can verify."""
 
 from __future__ import annotations
 
@@ -50,9 +50,9 @@ class Run:
         facts: All events; they can be read more than once.
         noisy: The reports.
         config: The configuration.
-        basis: Further data for its statement.
+        basis: Rosters, keys and other data that are needed to write ``guarantee.json``.
         model: Fitted to ``noisy``; None if there are no reports.
-        yardsticks: Computes the two baselines of accuracy; None if this computer has no true labels.
+        yardsticks: Computes the non-private and the majority-class accuracy; None if this computer has no true labels.
         reading: How the columns of a user's table were read; None for other data.
     """
 
@@ -155,7 +155,7 @@ def accuracy(
     Args:
         config: What to run.
         seed: Seed of the run.
-        release: A function that replaces the engine.
+        release: Maps one cluster's true labels to its reported labels. If given, it is used instead of the engine.
         table: A user's table, in place of the configuration's data.
 
     Raises:

@@ -32,7 +32,7 @@ from p2p_labeldp.mechanisms.randomized_response import largest_flip
 FACTOR = 0.65
 MOST_MEMBERS, MOST_MEMBERS_OF_CLASSES = 150, 300
 MEMBERS_BY_SCALE, LEAST_COUNTED = 10, 20
-"""Members of a cluster whose labels are counted: by scale of the noise, and at least."""
+"""Suggested cluster size for masked counts: its ratio to the noise scale, and its minimum."""
 MUCH = 0.8
 """Share of the largest possible flip probability above which a flipped label is almost pure noise."""
 
@@ -42,10 +42,10 @@ class Suggestion:
     """Suggested clusters, and the noise that they need.
 
     Args:
-        count: Clusters to ask KMeans for.
-        sizes: Members of each after merging, ascending.
+        count: Number of clusters for KMeans.
+        sizes: Cluster sizes after small clusters are merged, in ascending order.
         flips: The largest and the smallest flip probability of a cluster. A larger cluster can need a larger one.
-        largest_flip: (K - 1)/K, at which a flipped label is pure noise.
+        largest_flip: Flip probability at which a flipped label is pure noise: (K - 1)/K for K classes.
         fitted: The clustering and the cluster of each row, for a run of the same rows.
     """
 
@@ -67,10 +67,10 @@ def count_for(
     """Returns the suggested number of clusters.
 
     Args:
-        rows: Training rows.
+        rows: Number of training rows.
         minimum_size: Smallest size of a cluster.
-        num_classes: K.
-        kind: ``mechanism.kind``.
+        num_classes: Number of classes.
+        kind: Name of the mechanism, as in the setting ``mechanism.kind``.
         target_epsilon: Epsilon of masked counts. It does not matter for other mechanisms.
     """
     most = MOST_MEMBERS if num_classes == 2 else MOST_MEMBERS_OF_CLASSES
@@ -94,13 +94,13 @@ def suggest(
     """Suggests clusters for the features of the training rows.
 
     Args:
-        features: Shape (n, d).
-        num_classes: K.
-        target_epsilon: Against the learner alone, at 1/s^2.
-        tolerated_loss: As in a run.
+        features: Features of the training rows, shape (n, d).
+        num_classes: Number of classes.
+        target_epsilon: Epsilon against the learner alone, at delta = 1/s^2 for a cluster of size s.
+        tolerated_loss: Share of a cluster's members that may get no answer.
         minimum_size: Smallest size of a cluster.
         seed: Seed of KMeans.
-        kind: ``mechanism.kind``.
+        kind: Name of the mechanism, as in the setting ``mechanism.kind``.
 
     Raises:
         ConfigurationError: Fewer rows than one cluster needs.

@@ -53,7 +53,7 @@ def accuracy_of(prepared: Prepared, model: Any) -> Accuracy:
 
 
 def yardsticks(prepared: Prepared) -> tuple[float, float]:
-    """Returns the accuracy of training on true labels, and of always predicting the commonest. Neither is private."""
+    """Returns two non-private baselines: the accuracy of training on true labels, and of the majority class."""
     split = prepared.split
     model = _fitted(prepared, split.train_features, split.train_labels)
     return measured(prepared, model), majority(split.train_labels, split.test_labels, label_space=split.label_space)

@@ -3,7 +3,8 @@
 ``mechanism.kind`` is ``uniform_rr`` (each label is randomized alone), ``cluster_rr`` (a curator redraws labels from
 noisy distributions of the clusters), ``masked_counts`` (members add up labels and noise under masks) or ``none``. Delta
 is always 0. All adversaries have the same epsilon, because it holds even if an adversary knows all other labels. There
-are two exceptions: the curator, and so many malicious members that masked counts lack noise.
+are two exceptions: the curator sees the true labels, and masked counts lack noise if more members are malicious than
+planned for.
 """
 
 from __future__ import annotations
@@ -32,7 +33,8 @@ def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
     """Returns the configured mechanism.
 
     Raises:
-        ConfigurationError: The epsilon or floor is impossible for this number of classes.
+        ConfigurationError: ``mechanism.target_epsilon`` or ``mechanism.floor`` is impossible for this number of
+            classes.
     """
     chosen = config.mechanism
     if chosen.kind == "none":
@@ -83,7 +85,7 @@ def of_clusters(mechanism: LabelMechanism, sizes: Sequence[int]) -> list[Cluster
 
 
 def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = ()) -> list[ViewResult]:
-    """Returns the guarantee against each adversary. ``sizes`` are those of the clusters, for ``masked_counts``."""
+    """Returns the guarantee against each adversary. Only ``masked_counts`` needs the cluster ``sizes``."""
     if isinstance(mechanism, MaskedCounts):
         return masked_rounds.views(mechanism, set(mechanism.groups(sizes).values()))
     method = "no mechanism"
@@ -101,7 +103,7 @@ def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = ()) -> list[ViewR
 
 
 def _with_everyone(mechanism: MaskedCounts, sizes: Sequence[int]) -> list[float]:
-    """Returns the epsilon of each cluster against the learner with all other members of the group."""
+    """Returns each cluster's epsilon if the learner colludes with all other peers in the same masked sum."""
     groups = mechanism.groups(sizes)
     known = {group: masked_sums.local_epsilon(mechanism, group) for group in set(groups.values())}
     return [known[groups[cluster]] if cluster in groups else 0.0 for cluster in range(len(sizes))]

@@ -23,7 +23,7 @@ KIND = "masked_feature_sums"
 def calibrated(group: Group, *, num_classes: int, epsilon: float, delta: float | None = None) -> MaskedFeatureSums:
     """Returns the mechanism with the least noise for this guarantee, for any number of features.
 
-    The default delta is 1/(10 n): at 1/n, a mechanism could publish one person's label.
+    The default delta is 1/(10 n) for n peers: at 1/n, a mechanism could publish one person's label.
     """
     at = 0.1 / group.size if delta is None else delta
     variance = gaussian_shares.share_variance(
@@ -37,7 +37,7 @@ def calibrated(group: Group, *, num_classes: int, epsilon: float, delta: float |
 
 
 def configured(chosen: Mechanism, *, num_classes: int, peers: int) -> MaskedFeatureSums:
-    """Returns the mechanism of a configuration."""
+    """Returns the mechanism for the configured epsilon and delta, with all peers in one masked sum."""
     assert chosen.target_epsilon is not None
     keys = {
         "epsilon": "mechanism.target_epsilon",

@@ -12,7 +12,7 @@ from typing import Any
 
 
 def plain(value: Any) -> Any:
-    """Returns a value of mappings, sequences, texts and numbers with every infinity as text."""
+    """Returns a copy of nested mappings and lists in which infinite floats are the strings "inf" and "-inf"."""
     if isinstance(value, Mapping):
         return {name: plain(item) for name, item in value.items()}
     if isinstance(value, list | tuple):
@@ -23,7 +23,7 @@ def plain(value: Any) -> Any:
 
 
 def dumps(value: Any, *, indent: int | None = None) -> str:
-    """Returns a value as JSON.
+    """Returns a value as JSON, with infinity as the string "inf".
 
     Raises:
         ValueError: A number is NaN: it was never computed.

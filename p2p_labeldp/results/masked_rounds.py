@@ -1,4 +1,7 @@
-"""Guarantees of a round of masked counts. They depend on the sizes of its groups, not on those of its clusters."""
+"""Guarantees of a round of masked counts.
+
+They depend on the size of each group, the peers that share one masked sum, and not on the cluster sizes.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +55,7 @@ def group_of(cluster: int, groups: Collection[int]) -> int:
 
 
 def of_clusters(groups: Sequence[ClusterResult], counted: Iterable[Counted]) -> list[ClusterResult]:
-    """Returns for each cluster in ``counted`` its number of members in the sum, and its masking group's guarantee."""
+    """Returns each counted cluster's guarantee, that of its masking group. ``size`` counts only the summed members."""
     by_id = {group.id: group for group in groups}
     return [
         msgspec.structs.replace(by_id[group_of(one.cluster, by_id)], id=one.cluster, size=one.members)

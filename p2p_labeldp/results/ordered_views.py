@@ -1,4 +1,4 @@
-"""Guarantees against several adversaries, in numbers that readers can compare."""
+"""Makes the guarantees against increasingly strong adversaries comparable."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ LEARNER = "learner"
 
 
 def ordered(views: Iterable[ViewResult]) -> list[ViewResult]:
-    """Returns the guarantees so that a stronger adversary never has a smaller epsilon or delta.
+    """Loosens the guarantees so that a stronger adversary never has a smaller epsilon or delta.
 
     Each guarantee is calculated at a delta of its own. Thus the learner with one member can have a smaller epsilon than
     the learner alone, at a much larger delta, and readers take collusion for an improvement. A guarantee also holds for

@@ -35,7 +35,7 @@ _roster_profile = lru_cache(maxsize=100 * POINTS)(planning.roster_profile)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Profile:
-    """Curves of the worst cluster.
+    """Privacy profiles (delta as a function of epsilon) of the cluster with the weakest guarantee.
 
     Args:
         cluster: The cluster with the largest epsilon, and among equal ones the largest delta.
@@ -58,7 +58,7 @@ def worst(clusters: Sequence[ClusterResult]) -> ClusterResult:
 
 
 def classes_of(cluster: ClusterResult) -> int:
-    """Returns the number of classes K, derived from f and the local epsilon ln((1 - f)(K - 1)/f)."""
+    """Returns the number of classes K, from the flip probability f and the local epsilon ln((1 - f)(K - 1)/f)."""
     f = cluster.flip_probability
     if f is None or not 0 < f < 1 or math.isinf(cluster.local_epsilon):
         return 2
@@ -75,7 +75,7 @@ def pure(epsilon: float, at: float) -> float:
 
 
 def profile(run: SavedRun) -> Profile:
-    """Returns the curves of the run's worst cluster. The run must have a cluster."""
+    """Returns the privacy profiles of the cluster with the weakest guarantee. The run must have a cluster."""
     cluster = worst(run.result.clusters)
     finite = [value for value in (cluster.epsilon, cluster.local_epsilon) if math.isfinite(value)]
     most = max(finite, default=1.0)

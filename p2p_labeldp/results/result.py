@@ -58,7 +58,7 @@ class ViewResult(msgspec.Struct, frozen=True, kw_only=True):
     epsilon: float
     """Upper bound at ``delta``; infinite without privacy."""
     delta: float
-    """Delta of ``epsilon``. In resampling, a coalition's includes the probability that it selects the protected peer.
+    """Delta of the guarantee. In resampling, it includes the probability that a colluder selects the protected peer.
     """
     method: str
     """Method of calculation. With ``bound``, the exact epsilon may be smaller."""

@@ -4,9 +4,9 @@ With *resampling*, the guarantee holds even if some members do not answer (``acc
 *permutation*, a trusted shuffler loses no label, so ``tolerated_loss`` has no effect. Its flip probability is the given
 one, or the smallest whose exact epsilon at delta = 1/s^2 is within the target.
 
-Epsilon against a coalition takes long for large rosters (seconds for s = 200, half a minute for s = 1000). Above
-``SEARCHED_SIZE`` only a few values are tried, and above ``TRIED_SIZE`` the local epsilon is used, which holds against
-every coalition. In both cases the method says ``bound``.
+Epsilon against a coalition is slow to compute for large rosters (seconds for s = 200, half a minute for s = 1000).
+Above ``SEARCHED_SIZE`` only a few values are tried, and above ``TRIED_SIZE`` the local epsilon is used, which holds
+against every coalition. In both cases the method says ``bound``.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def of_views(
 
 @lru_cache(maxsize=1024)
 def plan_permutation(size: int, target_epsilon: float, num_classes: int = 2) -> RosterPlan:
-    """Returns the smallest flip probability, with five significant digits, that gives a permutation the target epsilon.
+    """Plans a shuffled cluster with the smallest flip probability (five significant digits) that meets the target.
 
     Raises:
         ClusterTooSmall: The cluster has one member.
@@ -269,7 +269,8 @@ def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Gu
 def _tried_with_one_member(plan: RosterPlan, alone: float, local: float) -> Guarantee:
     """Returns a quick bound on epsilon against the learner with one colluding member.
 
-    Tries ``alone`` times each factor in ``TRIED`` and takes the first valid bound, or otherwise the local epsilon.
+    Tries the multiples ``TRIED`` of ``alone``, the epsilon against the learner alone. Returns the first that is a valid
+    bound, or otherwise the local epsilon.
     """
     if plan.size <= TRIED_SIZE and math.isfinite(local):
         delta = (1 - plan.flip_probability) / plan.size + plan.delta
@@ -281,7 +282,7 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, local: float) -> Guar
 
 
 def _worst(guarantees: list[Guarantee]) -> ViewResult:
-    """Returns the weakest guarantee of all clusters, with the method of the cluster with the largest epsilon."""
+    """Returns the weakest guarantee of all clusters, naming the method that gave the largest epsilon."""
     worst = worst_of_clusters(guarantees)
     method = max(guarantees, key=lambda guarantee: guarantee.epsilon).method
     return ViewResult(

@@ -47,7 +47,8 @@ class RunDirectory:
     ) -> None:
         """Writes all files under temporary names and then renames them, ``result.json`` last.
 
-        If the disk is full, the directory can be used again. Once this returns, a learner can erase its state.
+        A write that fails, for example on a full disk, leaves the directory usable for another run. On return the files
+        are on disk, so a learner can erase its state.
 
         Args:
             result: The result.

@@ -3,10 +3,10 @@
 Two files of the run's directory belong together:
 
 - ``columns.json``: how the columns were read (``TableReading``)
-- ``model.npz``: the numbers of the fitted model, as NumPy arrays
+- ``model.npz``: the parameters of the fitted model, as NumPy arrays
 
-Neither file can contain code. Scores are calculated from the numbers here, so another version of scikit-learn gives the
-same ones.
+Neither file can contain code. This module calculates scores from the saved arrays, so a model also works with another
+version of scikit-learn.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class SavedModel:
     Args:
         reading: How new rows are read.
         arrays: ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
-            reported; and the numbers of its kind.
+            reported; and the fitted parameters.
     """
 
     reading: TableReading
@@ -56,7 +56,7 @@ class SavedModel:
         A score is not a probability of the true class, because the model was fitted to flipped labels of other members.
 
         Args:
-            features: Shape (m, d), as ``TableReading.apply`` gives them.
+            features: Rows to score, shape (m, d), as ``TableReading.apply`` gives them.
         """
         found = np.zeros((len(features), len(self.reading.classes)))
         score = _KINDS[str(self.arrays["kind"])]
@@ -67,7 +67,7 @@ class SavedModel:
 
 
 def files(model: Any, noisy: Noisy, reading: TableReading) -> dict[str, str | bytes]:
-    """Returns the content of both files, by name.
+    """Returns the content of ``columns.json`` and ``model.npz``, by file name.
 
     Args:
         model: A pipeline that ``erm`` fitted.
@@ -91,7 +91,7 @@ def load(directory: str | Path) -> SavedModel:
     """Reads the model of a run.
 
     Raises:
-        ConfigurationError: There is none, or its files are damaged or of a later version.
+        ConfigurationError: The run has no saved model, or its files are damaged or of a later version.
     """
     folder = Path(directory)
     if not (folder / MODEL).is_file():
@@ -121,7 +121,7 @@ def load(directory: str | Path) -> SavedModel:
 
 
 def _numbers(fitted: Any, noisy: Noisy, scaler: Any) -> dict[str, Any]:
-    """Returns the arrays that one kind of model needs."""
+    """Returns the kind and the parameters of a fitted classifier, as named arrays."""
     if hasattr(fitted, "estimators_"):
         trees = [one.tree_ for one in fitted.estimators_]
         return {
@@ -176,7 +176,7 @@ def _neighbours(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
 
 
 def _forest(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
-    """Returns the mean of the trees' class shares in the leaf of each row."""
+    """Returns a random forest's scores: the class shares in the leaf that a row reaches, averaged over the trees."""
     rounded = rows.astype(np.float32)  # as scikit-learn compares them
     total = np.zeros((len(rows), arrays["shares"].shape[1]))
     every, first = np.arange(len(rows)), 0

@@ -24,7 +24,7 @@ RESAMPLING = "resampling"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Phase:
-    """A phase of a round, in seconds since it opened."""
+    """Name, start and end of a phase, in seconds since the round opened."""
 
     name: str
     begin: float

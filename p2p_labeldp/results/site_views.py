@@ -16,7 +16,7 @@ SITE, RELAY = "learner+site", "learner+relay"
 
 
 def among_sites(views: Iterable[ViewResult], *, relay: bool) -> list[ViewResult]:
-    """Returns the guarantees of a study, given those of its last round."""
+    """Adapts a round's guarantees to a study among sites: a colluding site or relay replaces the colluding member."""
     found = []
     for view in views:
         if view.view == "learner+all":

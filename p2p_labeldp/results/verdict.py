@@ -26,7 +26,7 @@ FEW_ROWS = 5  # held-out rows, below which the hits of a rare class are mostly c
 
 
 class Usefulness(Enum):
-    """The verdict in one word."""
+    """Rating of a private model, compared with always predicting the most frequent class."""
 
     USEFUL = "useful"
     HARDLY = "hardly useful"
@@ -34,7 +34,7 @@ class Usefulness(Enum):
 
 
 class ClassHits(msgspec.Struct, frozen=True, kw_only=True):
-    """Held-out rows of one class."""
+    """Number of held-out rows of one class, and how many of them the model predicts correctly."""
 
     label: str
     """Name of the class."""
@@ -64,8 +64,8 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True):
 def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, commonest: int, flip: float) -> Verdict:
     """Judges the predictions for held-out rows.
 
-    A model is of use if it finds the rows of each class more often than a guess that ignores the features, by more than
-    chance explains. Accuracy alone does not show this: a model that never predicts a class of 2 % is right for 98 %.
+    A model is of use only if its mean recall over the classes is significantly above that of guessing. Accuracy alone
+    does not show this: a model that never predicts a class with 2 % of the rows can still be 98 % accurate.
 
     Args:
         predicted: Predicted classes, as indices, shape (n,).
@@ -151,8 +151,8 @@ def commonest_class(labels: Labels, clusters: Labels, flips: Mapping[int, float]
     Args:
         labels: Reported classes, shape (m,).
         clusters: Cluster of each report, shape (m,).
-        flips: Flip probability of each cluster; 0 for those left out.
-        num_classes: K.
+        flips: Flip probability of each cluster; a missing cluster counts as 0.
+        num_classes: Number of classes, K.
     """
     members = np.zeros(num_classes)
     ids, place = np.unique(clusters, return_inverse=True)

@@ -24,7 +24,8 @@ def simulate_attack(
 ) -> dict[str, Any]:
     """Attacks the mechanism ``name``, and returns the success rate and whether it is within ``bound``.
 
-    ``prior`` has ``dimension`` and ``alpha`` for a direction, or ``size``, ``members`` and ``wrong`` for a subset.
+    ``prior`` describes the secret to guess. Its keys are ``dimension`` and ``alpha`` for a direction (see
+    ``log_sphere_prior``), or ``size``, ``members`` and ``wrong`` for a set of words (see ``log_dictionary_prior``).
     """
     kinds: dict[str, Any] = {"privunit2": PrivUnit2, "privunit-g": PrivUnitG, "privunit-inf": PrivUnitInfinity}
     if name not in kinds:

@@ -64,10 +64,10 @@ class Prepared:
     Args:
         config: Configuration of the run.
         engine: One of ``ENGINES``.
-        split: The data.
+        split: Training rows, one per peer, and held-out rows.
         model: Model to train.
         mechanism: Mechanism with which each peer privatises its update.
-        planned: Inputs of privacy accounting: population, sampling rate, number of rounds and projection.
+        planned: Inputs of privacy accounting: population, sampling rate, number of rounds and clipping norm.
         noise: Noise that the central target requires, and noise that is used.
         shrunk_share: Worst-case probability that a report is clipped to the norm ``projection``.
         study: Input of the engines.
@@ -230,8 +230,7 @@ def _noise(planned: Rounds, chosen: Updates) -> SideBySide:
 
 
 def _public_scale(held_out: npt.NDArray[np.float64]) -> tuple[Vector, Vector]:
-    """Returns mean and standard deviation of each feature in public rows. The deviation of a constant feature is
-    replaced by 1."""
+    """Returns each feature's mean and standard deviation in the public rows; the latter is 1 for a constant feature."""
     scale = held_out.std(axis=0)
     return held_out.mean(axis=0), np.where(scale > 0, scale, 1.0)
 

@@ -21,7 +21,8 @@ MAX_DIMENSION = 1 << 16  # then a typical coordinate is four steps of the grid; 
 def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Updates:
     """Checks the settings for masked updates, and returns a copy that is adjusted for planning the noise.
 
-    The projection becomes ``max_radius``. Epsilon and delta are reduced by the allowance for discrete noise.
+    The clipping norm ``projection`` becomes ``max_radius``. Epsilon and delta are reduced by a small margin, because
+    the peers add discrete noise and the accountant assumes continuous noise.
 
     Raises:
         ConfigurationError: The engine or a setting cannot be combined with masks.
@@ -65,8 +66,8 @@ def average_of(config: Config, planned: Rounds, *, dimension: int, sigma: float)
 
 
 def guarantees(central: Central, average: MaskedAverage, chosen: Updates) -> tuple[Central, Masks]:
-    """Returns the central guarantee and the guarantees against colluding peers. The central epsilon is raised by the
-    allowance for discrete noise."""
+    """Returns the central guarantee and the guarantees against colluding peers. The central epsilon is raised by a
+    small margin, because the peers' noise is discrete."""
     alone = gaussian_shares.epsilon(
         chosen.delta,
         squared_norm=chosen.rounds * GRID**2,

@@ -51,7 +51,7 @@ class Releases(Protocol):
 
 
 class StatesDensity(Releases, Protocol):
-    """Mechanism that states its density, as every subclass of ``Direction`` does."""
+    """Mechanism that can compute the density of its outputs, as every subclass of ``Direction`` can."""
 
     def unit_rows(self, updates: Vector) -> tuple[Vector, Vector]: ...
     def log_density(self, outputs: Vector, points: Vector) -> Vector: ...
@@ -75,7 +75,7 @@ class Attack:
 
     @property
     def success(self) -> float:
-        """Share of breaches."""
+        """Share of the trials in which the guess was close enough to the true value."""
         return self.breaches / self.trials
 
     def success_lower(self, confidence: float = CONFIDENCE) -> float:
@@ -88,10 +88,10 @@ class Attack:
 def attack_direction(
     mechanism: Releases, *, alpha: float, trials: int, rng: np.random.Generator, participations: int = 1
 ) -> Attack:
-    """Guesses uniform directions.
+    """Privatises uniformly random directions, and counts how often an adversary reconstructs them from the outputs.
 
     Args:
-        mechanism: Gets unit vectors of R^d.
+        mechanism: Mechanism under attack. Its inputs are unit vectors.
         alpha: Euclidean distance between guess and truth, both unit vectors, that counts as a breach.
         trials: Number of guesses.
         rng: Source of the true directions and releases.
@@ -121,10 +121,10 @@ def attack_direction(
 
 
 def posterior_chance(mechanism: PrivUnit2, alpha: float) -> float:
-    """Returns the exact probability that a uniform direction is within ``alpha`` of the output V, given V.
+    """Returns the exact probability that a uniformly drawn input is within ``alpha`` of the output's direction.
 
-    The ball around V holds the cap of threshold 1 - alpha^2/2, with a share W of the sphere. On it the posterior
-    density is p/P near V and (1-p)/(1-P) farther away.
+    These inputs form a spherical cap with cosines of at least 1 - alpha^2/2. The posterior density has the two values
+    of ``mechanism.log_densities``: one inside the mechanism's own cap around the output, and one outside.
     """
     if alpha >= 2.0:
         return 1.0
@@ -152,11 +152,11 @@ def attack_dictionary(
     rng: np.random.Generator,
     participations: int = 1,
 ) -> Attack:
-    """Guesses uniform sets of ``members`` words. There are as many words as the mechanism has dimensions.
+    """Privatises uniformly random sets of words, and counts how often an adversary reconstructs them.
 
     Args:
-        mechanism: Gets vectors of signs.
-        members: Words in the set.
+        mechanism: Mechanism under attack. Its input has one sign per dictionary word, positive for words in the set.
+        members: Number of words in a set.
         wrong: Wrong words in the guess that still count as a breach.
         trials: Number of guesses.
         rng: Source of the true sets and releases.
@@ -211,7 +211,7 @@ def _blocks(trials: int, width: int) -> Iterator[int]:
 
 
 def _normalised(rows: Vector) -> Vector:
-    """Returns the directions of the rows. A row of zeros gets the first axis."""
+    """Scales each row to length 1. A row of zeros becomes (1, 0, ..., 0)."""
     lengths = np.linalg.norm(rows, axis=1, keepdims=True)
     directions = rows / np.where(lengths > 0.0, lengths, 1.0)
     directions[lengths[:, 0] == 0.0, 0] = 1.0

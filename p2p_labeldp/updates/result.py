@@ -1,4 +1,4 @@
-"""Result of a run: accuracy and three guarantees for the same rounds.
+"""Result of a run: accuracy, and the central, local and reconstruction guarantees.
 
 Scripts use the names of the fields. In JSON, infinity is the string ``"inf"``.
 """
@@ -16,7 +16,7 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True):
     private: float
     """Accuracy of the model that the rounds trained."""
     non_private: float
-    """Accuracy after these rounds without noise and with unchanged updates. The difference is what privacy costs."""
+    """Accuracy after these rounds with clipped updates and no noise. The difference is what privacy costs."""
     majority: float
     """Accuracy of always predicting the most frequent true label."""
     held_out: int

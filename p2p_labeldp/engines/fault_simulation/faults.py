@@ -1,6 +1,7 @@
 """Faults of a simulated round, as data.
 
-A party is the index of a peer, ``LEARNER``, or ``STRANGER``. Times are in seconds, start times since the round opened.
+A party is the index of a peer, ``LEARNER``, or ``STRANGER``. Times are in seconds. ``start`` counts from the opening of
+the round.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ class Reordering(Fault, frozen=True, tag="reordering"):
 
 
 class Partition(Fault, frozen=True, tag="partition"):
-    """No message from ``sources`` to ``targets`` or back arrives, from ``start`` on for ``seconds``.
+    """All messages between ``sources`` and ``targets`` are lost for ``seconds``, beginning at ``start``.
 
     With ``one_way``, messages from ``targets`` to ``sources`` arrive. Requests from ``targets`` then get no reply.
     """
@@ -62,11 +63,11 @@ class Partition(Fault, frozen=True, tag="partition"):
 
 
 class Crash(Fault, frozen=True, tag="crash"):
-    """A party crashes at one of its effects, as with ``kill -9``.
+    """A party crashes, as with ``kill -9``, at one of its effects: sending a request, or storing or logging an event.
 
     It restarts ``away`` seconds later, or never if ``away`` is None; with ``moved``, at another address. ``effect`` is
-    the number of the effect, counted from 0 over all restarts. If ``about`` is not empty, only persisted events of this
-    class count. With ``before``, the party crashes before the effect is carried out, otherwise after it.
+    the number of the effect, counted from 0 over all restarts. If ``about`` is not empty, only stored events with that
+    class name are counted. With ``before``, the party crashes before the effect is carried out, otherwise after it.
     """
 
     party: int
@@ -100,7 +101,7 @@ class SlowDisk(Fault, frozen=True, tag="slow disk"):
 
 
 class Lie(Fault, frozen=True, tag="lie"):
-    """A party is malicious. ``misbehaviour`` lists the values of ``how``."""
+    """A party is malicious. ``how`` names its attack; the module ``misbehaviour`` lists the names."""
 
     party: int
     how: str

@@ -1,7 +1,7 @@
 """In-memory network with injected faults: lost, late and repeated messages, partitions, crashes, stops and slow disks.
 
 All random choices come from one generator in the order of events, so a seed always gives the same trace. A process that
-was suspended, or waited for its disk, handles the messages and timers of this time in random order.
+was suspended, or waited for its disk, then handles its backlog of messages and timers in random order.
 """
 
 from __future__ import annotations
@@ -108,7 +108,7 @@ class FaultyNetwork(VirtualNetwork):
         skew: float = 0.0,
         disk_seconds: float = 0.0,
     ) -> None:
-        """Starts a process now.
+        """Starts the simulated process of a peer or learner at the current virtual time.
 
         Args:
             machine: Its state machine.
@@ -191,7 +191,7 @@ class FaultyNetwork(VirtualNetwork):
             process.waiting.pop()()
 
     def _finish(self, process: _Process) -> float | None:
-        """Carries out the effects in order and sets the next timer.
+        """Carries out the pending effects of the process's state machine in order, and sets its next timer.
 
         Returns the seconds that the disk needs for this, or None if the process crashed.
         """
@@ -261,8 +261,7 @@ class FaultyNetwork(VirtualNetwork):
         return self._cut(sender, to) or any(self._rng.random() < probability for probability in self._losses)
 
     def _send(self, process: _Process, send: Send) -> None:
-        """Sends a request. Its sender gets exactly one result: a reply, or a failure at the latest after the
-        timeout."""
+        """Sends a request. The sender gets exactly one result by the timeout: a reply or a failure."""
         if not self._runs(process):
             return
         sender, to = process.address.peer_id, send.to.peer_id

@@ -110,7 +110,7 @@ class _MaliciousPeer:
         self.play.network.inject(self.keys.peer_id, to, message)
 
     def _roster(self) -> OpenedRoster | None:
-        """Returns this peer's roster, or any other one if it is in none; None if there is no roster yet."""
+        """Returns this peer's roster, or another roster if none lists this peer; None if there are no rosters yet."""
         found = [rosters.reopen(one.envelope, keys=self.keys) for one in self.play.collector.rosters.values()]
         mine = [one for one in found if self.keys.peer_id in one.members]
         return next(iter(mine or found), None)

@@ -66,7 +66,7 @@ def _reordered(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]
 
 
 def _partitioned(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:
-    """Separates the parties into two groups, or only some parties of each group; sometimes in one direction only."""
+    """Draws a network partition between two random groups. It can leave some parties out, and can be one-way."""
     parties = list(range(LEARNER, peers))
     rng.shuffle(parties)
     half = rng.randint(1, len(parties) - 1)

@@ -32,7 +32,7 @@ class Scenario:
     Args:
         seed: Seed of all random choices.
         study: The peers and the parameters of the round.
-        faults: Faults to inject: those of the seed, or some of them.
+        faults: Faults to inject: all that were drawn from the seed, or a subset.
     """
 
     seed: int
@@ -53,8 +53,8 @@ class ScenarioResult(msgspec.Struct, frozen=True, kw_only=True):
     reports: int
     broken: list[str]
     shifts: list[tuple[int, int]]
-    """For each selected member: size of the roster, and distance from the peer to the member in the roster. Over many
-    scenarios, the distances must be uniform."""
+    """A pair for each honest peer that selected a member: the roster's size, and the distance between the two (the
+    member's index minus the peer's, modulo that size). Over many scenarios, the distances must be uniform."""
 
 
 def generator(seed: int, ordinal: int) -> random.Random:
@@ -66,7 +66,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
     """Draws the scenario of a seed. With ``early_endings``, phases can end before their deadlines.
 
     Raises:
-        ConfigurationError: The preset or the seed does not exist.
+        ConfigurationError: The preset is unknown, or the seed is out of range.
     """
     rng = generator(randomness.check_seed(seed), WORLD)
     peers, clusters = rng.randint(*PEERS), rng.choice((1, 2))

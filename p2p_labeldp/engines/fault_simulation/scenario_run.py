@@ -47,8 +47,7 @@ AGAIN_SECONDS = 0.5  # after which a peer requests the manifest again
 
 
 class ScenarioRun:
-    """Simulates a scenario. As the network's ``FaultWatcher``, it records the data that the invariants are checked
-    on."""
+    """Simulates a scenario. It is also the network's ``FaultWatcher``, and records data for the invariant checks."""
 
     def __init__(self, scenario: Scenario) -> None:
         self.study = study = scenario.study
@@ -167,7 +166,7 @@ class ScenarioRun:
         )
 
     def _party(self, party: int, starts: int) -> PeerSetup:
-        """Returns the setup of a peer. Each start has new randomness, so only stored events can repeat a choice."""
+        """Returns the setup of a peer. A restart changes its randomness, so it repeats only the choices it stored."""
         setup = of_study(self.cast.specs[party], self.cast.rings[party])
         setup = replace(setup, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
         if starts > 1:
@@ -202,7 +201,7 @@ class ScenarioRun:
         return None
 
     def died(self, party: bytes) -> None:
-        """Schedules the restart, if there is one."""
+        """Schedules the restart of a crashed party, unless its crash is permanent."""
         number = self._parties[party]
         crash = self._last_crash[number]
         self._moves[number] += crash.moved
@@ -210,7 +209,7 @@ class ScenarioRun:
             self.network.at(self.network.now + crash.away, partial(self._start, number))
 
     def happened(self, party: bytes, fact: Event) -> None:
-        """Records an event."""
+        """Records a party's event for the invariant checks."""
         name = self._name(party)
         self._events.append(fact)
         if isinstance(fact, stored_events.CommittedTo):
@@ -265,8 +264,7 @@ class ScenarioRun:
     # -- after the round -------------------------------------------------------------------------------------------
 
     def _judged(self) -> tuple[int, list[str], list[tuple[int, int]]]:
-        """Returns the number of reports, the violated invariants, and a pair for each honest peer's selection: the
-        roster's size, and the selected member's index minus the peer's, modulo that size."""
+        """Returns the fields ``reports``, ``broken`` and ``shifts`` of the ``ScenarioResult``."""
         seen = self._witnessed()
         return len(seen.reports), invariants.broken(seen), list(invariants.mate_shifts(seen))
 

@@ -19,7 +19,7 @@ from p2p_labeldp.errors import ConfigurationError
 class Failure(msgspec.Struct, frozen=True, kw_only=True):
     """A scenario that violates an invariant.
 
-    ``faults`` are those that the violation needs, and ``kept`` their indices among the scenario's faults.
+    ``faults`` lists the faults needed to cause the violation, and ``kept`` their indices among the scenario's faults.
     """
 
     seed: int
@@ -44,7 +44,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def failed(self) -> bool:
-        """Whether a scenario violates an invariant, or the choices of members over all scenarios are not uniform."""
+        """Whether a scenario violates an invariant, or a test over all scenarios finds biased member selection."""
         return bool(self.failures) or self.mate_p_value < invariants.MATE_FAILURE
 
 
@@ -52,7 +52,7 @@ def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool) -> Scen
     """Draws the scenario of a seed for ``resampling`` or ``masked_counts``.
 
     Raises:
-        ConfigurationError: The preset, seed or mechanism does not exist.
+        ConfigurationError: The preset or mechanism is unknown, or the seed is out of range.
     """
     if mechanism not in ("resampling", "masked_counts"):
         raise ConfigurationError(f"{mechanism!r} given; resampling or masked_counts is possible", field="--mechanism")
@@ -81,7 +81,7 @@ def only(drawn: Scenario, places: Iterable[int]) -> Scenario:
 
 
 def shrink(drawn: Scenario) -> list[int]:
-    """Removes faults while an invariant stays violated, until each remaining one is needed. Returns their indices."""
+    """Returns the indices of a minimal subset of the scenario's faults that still violates an invariant."""
     kept = list(range(len(drawn.faults)))
     shrunk = True
     while shrunk:
@@ -111,7 +111,7 @@ def search(
         count: Number of seeds.
         enough: Number of failing scenarios after which the search stops.
         watch: Gets the result of each scenario.
-        mechanism: As in ``draw``.
+        mechanism: ``resampling`` or ``masked_counts``.
         early_endings: Whether phases can end before their deadlines.
     """
     outcomes = Counter[str]()

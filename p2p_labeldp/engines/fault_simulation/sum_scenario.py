@@ -61,13 +61,13 @@ class SumScenarioRun(ScenarioRun):
         return replace(super()._party(party, starts), coins=self.cast.specs[party].coins())
 
     def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
-        """Records the learner's lists."""
+        """Records the member lists that the learner sends, to check that no peer gets two versions of a list."""
         self.overheard.append((to, message))
         if self._parties[party] == LEARNER and isinstance(message, Dealers | Summands):
             self._once[f"{type(message).__name__} for peer {self._name(to)}"].add(message)
 
     def replied(self, party: bytes, to: bytes, message: AnyMessage, reply: AnyMessage, now: float) -> None:
-        """Records what honest members release."""
+        """Records honest members' replies in the masked sum, and notes those that violate an invariant."""
         peer = self._parties[party]
         if peer in self._malicious or not isinstance(reply, Deal | Report | Confirmations | Answer):
             return

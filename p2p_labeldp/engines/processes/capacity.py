@@ -26,10 +26,10 @@ class Capacity:
     """Maximum number of peer processes.
 
     Args:
-        peers: The number; 0 if it is below the minimum of a round.
+        peers: Number of peer processes that fit; 0 if they are too few for a round.
         bound_by: Resource that limits the number.
         by: Maximum number for each resource alone.
-        round_seconds: Length of a round with this number of peers on these cores.
+        round_seconds: Length of a round with this number of peers on the available cores.
     """
 
     peers: int

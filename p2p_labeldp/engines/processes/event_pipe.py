@@ -26,9 +26,9 @@ PIECE_BYTES = select.PIPE_BUF - 32  # process ids have 10 digits or fewer
 class EventPipe:
     """Writes events as JSON lines. Call it with each event, while an event loop runs.
 
-    An event is written before its peer continues, so it is not lost if the process crashes. The exceptions are events
-    about requests and new records. These are the most frequent ones, and are written with the next other event or after
-    ``WAIT_SECONDS``. Each write wakes the launcher, which costs as much as a signature.
+    An event is written before its peer continues, so it is not lost if the process crashes. But each write wakes the
+    launcher, which costs as much as a signature. So the most frequent events, those about requests and new peer
+    records, are buffered until another kind of event follows or ``WAIT_SECONDS`` have passed.
 
     Args:
         fd: File descriptor of the pipe.
@@ -55,7 +55,7 @@ class EventPipe:
             self._timer = asyncio.get_running_loop().call_later(WAIT_SECONDS, self.flush)
 
     def flush(self) -> None:
-        """Writes delayed events now."""
+        """Writes all buffered events to the pipe."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
@@ -75,7 +75,7 @@ def _pieces(line: bytes) -> Iterator[bytes]:
 def told(lines: Iterable[bytes]) -> Iterator[Event]:
     """Decodes the events from the lines of the pipe.
 
-    A first piece replaces earlier pieces with the same process id. Their writer was killed before its last piece.
+    A long event is reassembled from several lines. It is dropped if its writer was killed before the last line.
     """
     begun: dict[bytes, bytes] = {}
     for line in lines:

@@ -18,18 +18,18 @@ from p2p_labeldp.protocol import roster
 
 
 class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
-    """Plans for the clusters of a run.
+    """Roster parameters that are computed in advance for the cluster sizes of a run.
 
     Args:
         target_epsilon: Epsilon for which the flip probabilities are planned.
-        plans: One for each cluster size.
+        plans: Flip probability, delta and minimum number of answers for each cluster size.
     """
 
     target_epsilon: float
     plans: tuple[RosterPlan, ...]
 
     def take_over(self) -> None:
-        """Uses these plans in this process, instead of computing them again."""
+        """Adds the roster plans to this process's cache, so that they are not computed again."""
         for plan in self.plans:
             planning.remember(plan, self.target_epsilon)
 

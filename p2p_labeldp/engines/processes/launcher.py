@@ -1,8 +1,8 @@
 """Engine ``processes``: each peer is a process on this computer, with real connections, signatures and encryption.
 
-``supervisor`` explains how the processes start and end. Here the launcher creates what they get: each peer its example,
-the learner's address and its first contacts; the learner the parameters of the round. The peers find everything else by
-the protocol. If the peers start slowly, other programs use the computer too, and the phases are lengthened in
+``supervisor`` explains how the processes start and end. This module creates their input. Each peer gets its example,
+the learner's address and its first contacts. The learner gets the parameters of the round. The peers find everything
+else by the protocol. A slow start indicates a busy computer, so the phases are lengthened in
 proportion.
 """
 
@@ -24,7 +24,7 @@ from p2p_labeldp.protocol.round_outcome import Collected
 
 IDLE_START_SECONDS, IDLE_START_SECONDS_A_PEER = 1.0, 0.012  # duration of the start on two idle cores
 MAX_SLOW_DOWN = 4.0
-JOIN_PATIENCE = 3.0  # joining ends when all are there; the last moment is so much later than on two idle cores
+JOIN_PATIENCE = 3.0  # factor on the join deadline, if the phase ends early once all peers have joined
 OVERTIME_SECONDS = 60.0  # after the last deadline, until the launcher stops silent peers
 
 

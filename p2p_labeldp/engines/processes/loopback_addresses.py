@@ -27,7 +27,7 @@ class Block:
     Args:
         claim: Socket that reserves the addresses. Close it after the run.
         octet: Second octet of all addresses; None if all peers share 127.0.0.1.
-        first_port: Port of all addresses, or the first of the range.
+        first_port: Port of all addresses; if they share 127.0.0.1, the start of their port range.
     """
 
     claim: socket.socket

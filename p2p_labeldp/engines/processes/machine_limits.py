@@ -28,7 +28,7 @@ _V1_UNLIMITED = 1 << 60  # version 1 says "no limit" with a number near 2^63
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MachineLimits:
-    """Available resources. None if unknown.
+    """Available resources of this computer or container. A field is None if it is unknown.
 
     Args:
         memory: Free memory in bytes.

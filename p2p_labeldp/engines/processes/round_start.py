@@ -14,7 +14,7 @@ START_SECONDS, START_SECONDS_A_PEER = 60.0, 0.2  # then the round opens without 
 END_SECONDS = 30.0  # for the learner to send its data
 
 Order = Callable[[float], tuple[bytes, float | None]]
-"""Takes the seconds that the start took. Returns the learner's order, and the seconds to wait for silent peers."""
+"""Takes the seconds that the start took. Returns the learner's input, and the seconds to wait for silent peers."""
 
 
 class Opening:
@@ -49,7 +49,7 @@ class Opening:
         self._timer = _later(START_SECONDS + START_SECONDS_A_PEER * peers, self.open)
 
     def hear(self, fact: Event) -> None:
-        """Counts the peers that listen."""
+        """Counts ``Listening`` events, and opens the round when every peer has sent one."""
         if isinstance(fact, Listening):
             self._listening += 1
             if self._listening == self._peers:
@@ -77,7 +77,7 @@ class Opening:
         self._timer = _later(END_SECONDS, self._give_up)
 
     def cancel(self) -> None:
-        """Cancels the timer, when all processes have ended."""
+        """Cancels the pending timeout. Call it when all processes have ended."""
         self._timer.cancel()
         if self._opened is not None:
             self._opened.close()

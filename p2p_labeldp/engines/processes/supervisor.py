@@ -76,7 +76,7 @@ def conduct(
         specs: Returns the data of each peer, from the learner's address.
         packed: Number of peers per process.
         on_fact: Called with each event as it arrives.
-        prepare: Called while the zygote starts. The zygote gets the result before the peers.
+        prepare: Called while the zygote starts. Its result is sent to the zygote before the peers' data.
 
     Raises:
         TransportError: The learner or the zygote did not start, or crashed.
@@ -101,7 +101,7 @@ def conduct(
             os.close(write_fd)
             write_fd = -1
             where = _announced(learning.stdout)
-            unused.pop_all()  # from here on, their users close them
+            unused.pop_all()  # from here on, ``Opening`` and ``_feed`` close them
             opening = Opening(
                 peers=peers,
                 learner=learning.stdin,
@@ -120,7 +120,7 @@ def conduct(
                 on_fact(event)
                 if isinstance(event, Ended):
                     running -= 1
-                    if running == 0:  # each peer still answers the others
+                    if running == 0:  # until now, finished peers had to answer the others
                         os.killpg(forking.pid, signal.SIGTERM)
             opening.cancel()
             data = handed_over.data()

@@ -8,7 +8,7 @@ batch reads it. So no other peer process ever has the examples of this batch in 
 
     python -m p2p_labeldp.engines.processes.zygote PARENT_PID FACTS_FD BATCHES_FD OPENED_FD
 
-Over the socket BATCHES_FD come one-byte messages, each with a file descriptor (SCM_RIGHTS) of MessagePack: first the
+The socket BATCHES_FD delivers one-byte messages, each with the descriptor (SCM_RIGHTS) of a MessagePack file: first the
 ``ExpectedRosters``, if there are any, then lists of ``PeerSpec``. Events go to FACTS_FD (``event_pipe``). The pipe
 OPENED_FD ends when the round is open.
 """
@@ -56,7 +56,7 @@ RunBatch = Callable[[bytes, Sink], None]
 
 
 def main() -> int:
-    """Runs the zygote of a round of labels."""
+    """Entry point of the process that forks the peers of the label protocol."""
     return fork_batches(warm_up, _run_batch)
 
 
@@ -72,7 +72,7 @@ def fork_batches(warm: Callable[[], None], run_batch: RunBatch) -> int:
     parent_death.tie(parent)
     parent_death.raise_descriptor_limit()
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-    signal.signal(signal.SIGTERM, signal.SIG_IGN)  # it is for the peers, when all have their outcomes
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)  # sent to the process group, but meant for the peers only
     me = os.getpid()
     warm()
     gc.collect()

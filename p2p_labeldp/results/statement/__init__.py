@@ -13,10 +13,10 @@
 receipts, so peers already know it. The engines ``virtual`` and ``population`` have no secret keys, and the user who ran
 them had every label and could state anything. So their statements are unsigned and say why.
 
-**Privacy.** The statement has no digest of the table or of the reports, because anyone could test guesses with it. It
-names no peer: receipts are listed as digests, and a peer can only recognise its own. So the file can be given to peers.
-The digest of the events allows a test only by someone who guesses all reports of the round, and their times if the
-engine has a clock. The learner sees these reports as well, and its epsilon bounds what they reveal.
+**Privacy.** The statement has no digest of the table or of the reports, because anyone could use it to confirm guessed
+labels. It names no peer: receipts are listed as digests, and a peer can only recognise its own. So the file can be
+given to peers. To confirm a guess with the digest of the events, an adversary must guess all reports of the round, and
+their times if the engine has a clock. The learner sees these reports as well, and its epsilon bounds what they reveal.
 """
 
 from __future__ import annotations

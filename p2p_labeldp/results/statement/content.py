@@ -119,7 +119,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stated:
-    """Content of a file, with a signature that is not yet verified.
+    """Content of ``guarantee.json``, with a signature that is not yet verified.
 
     Args:
         statement: The statement.

@@ -1,4 +1,4 @@
-"""Creates statement and evidence from a finished run."""
+"""Creates a run's statement of its guarantee, and the evidence for it: signed manifest, rosters and receipts."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ EARLIER_UNSIGNED = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Basis:
-    """Data that a statement needs in addition to the result of a run.
+    """Data that is needed, besides a run's result, to write its ``guarantee.json``.
 
     Args:
         engine: How the round was run.
@@ -67,7 +67,7 @@ def files(facts: str, *, result: Result, config: Config, noisy: Noisy, basis: Ba
 
 
 def state(facts: str, *, result: Result, config: Config, noisy: Noisy, basis: Basis) -> Statement:
-    """Returns the statement. The arguments are those of :func:`files`."""
+    """Returns the unsigned statement of a run's guarantee. The arguments are those of :func:`files`."""
     evidence, keys = basis.evidence, basis.keys
     digests = {} if evidence is None else {cluster: _digest(envelope) for cluster, envelope in evidence.rosters}
     minima = {roster.cluster: roster.holding_minimum for roster in basis.rosters}

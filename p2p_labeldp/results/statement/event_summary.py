@@ -37,7 +37,7 @@ class Happened:
         accepted: Cluster and label of each accepted report, by peer.
         twice: Rosters, reports and outcomes that occur twice, as text.
         outcomes: Number of peers by outcome.
-        ids: First digits of the ids of peers that have another name in the events, in hex.
+        ids: First hex digits of each peer's id, by its name in the events, if the two differ.
         asks: Number of events that reveal who requested a label from whom.
         counted: Noisy counts of masked sums.
     """

@@ -1,4 +1,4 @@
-"""Checks what the learner signed in a round against statement and events, and checks a peer's own receipt.
+"""Compares the learner's signed messages, and a peer's own receipt, with a run's stated guarantee and its events.
 
 ``evidence.json`` has the signed manifest, rosters and receipts, in base64. They name members by id. A receipt has the
 digest of an encrypted report, which reveals nothing about its content.
@@ -73,7 +73,7 @@ def read(directory: Path) -> Evidence | None:
 
 
 def checks(statement: Statement, evidence: Evidence | None, happened: Happened) -> Iterator[Check]:
-    """Checks manifest, rosters and receipts."""
+    """Checks that the learner signed the manifest, rosters and receipts, and that they agree with the statement."""
     rosters_stated = [cluster.roster for cluster in statement.clusters if cluster.roster is not None]
     if statement.learner is None and evidence is None:
         if statement.round is None and not rosters_stated and not statement.receipts:

@@ -1,7 +1,8 @@
 """Recalculates every number of a statement from cluster sizes, flip probabilities and settings.
 
-A statement that claims a weaker guarantee than the calculated one fails as well. Numbers may differ by ``TOLERANCE``,
-because the last digit of mathematical functions differs between computers.
+A statement that claims a weaker guarantee than the calculated one fails as well, except that the epsilon against an
+adversary may be up to ``EARLIER`` times too large. Numbers may differ by ``TOLERANCE``, because the last digit of
+mathematical functions differs between computers.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ MAX_CLUSTER_SIZE = 10**7
 
 
 def checks(statement: Statement) -> Iterator[Check]:
-    """Checks settings, deltas, minimum numbers of answers, flip probabilities, epsilons and views."""
+    """Checks the stated settings, each cluster's parameters and epsilons, and the guarantee against each adversary."""
     try:
         config = statement.terms()
         _check_ranges(statement)

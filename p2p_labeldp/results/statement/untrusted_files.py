@@ -1,6 +1,6 @@
-"""Reads files from others: regular files only, up to a maximum size.
+"""Reads untrusted files: regular files only, up to a maximum size.
 
-The path could instead name a pipe without a writer, an endless device or a huge sparse file.
+Without these checks, a path could name a pipe without a writer, an endless device or a huge sparse file.
 """
 
 from __future__ import annotations

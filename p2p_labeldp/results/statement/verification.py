@@ -20,7 +20,7 @@ from p2p_labeldp.results.statement.creation import EARLIER_UNSIGNED, UNSIGNED
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Verification:
-    """A statement and its checks.
+    """A run's stated guarantee, and the results of checking it.
 
     Args:
         statement: The statement.
@@ -37,12 +37,12 @@ class Verification:
 
 
 def verify(path: str | Path, *, learner: str | None = None, receipt: KeptReceipt | None = None) -> Verification:
-    """Checks a statement.
+    """Verifies the guarantee that a run states in ``guarantee.json``.
 
     Args:
         path: The directory of a run, or only its ``guarantee.json``, for which there are fewer checks.
         learner: Id of the learner that must have signed it, in hex.
-        receipt: The receipt of a peer.
+        receipt: A peer's receipt for its report, to check that the statement covers that report.
 
     Raises:
         ConfigurationError: There is no statement, or another file of the run is missing or invalid.

@@ -5,12 +5,12 @@ norm rho, adds the reports up, divides by the expected cohort q N, and adds N(0,
 the actual cohort size is not. In units of rho this is Gaussian noise of standard deviation z = sigma q N / rho on a
 Poisson sample, T times (``subsampled_gaussian``). It protects a peer against an adversary that sees the models but not
 who took part. Neighbouring runs contain all reports of a peer or none. Membership among the N peers counts as public:
-if all N places are taken, another peer would replace an absent peer. A budget that ends a peer's participation only
-lowers its probability to take part, whatever happened before. Two accountants give upper bounds, so the smaller one
+if all N places are taken, another peer would replace an absent peer. A peer that stops because its budget is spent
+still takes part with probability at most q, given any history. Two accountants give upper bounds, so the smaller one
 holds.
 
 *Local.* The learner sees which report is whose, so the central guarantee does not apply to it. One report has epsilon
-eps1 + eps2 (``separated``), and t reports have exactly t (eps1 + eps2).
+eps1 + eps2, for its direction and its length (``separated``), and t reports have exactly t (eps1 + eps2).
 
 *Reconstruction.* A large local epsilon still bounds the probability that an adversary with all reports of a peer can
 reconstruct its data (``reconstruction``).
@@ -97,7 +97,7 @@ class Rounds:
 
         Args:
             sigma: Standard deviation of the noise on each coordinate of the average, above 0.
-            delta: 1e-12 or more, below 1.
+            delta: Delta of the guarantee, at least 1e-12 and below 1.
             accountant: "rdp", "pld", or "tighter" for the smaller bound.
         """
         z = self.noise_multiplier(sigma)
@@ -117,7 +117,7 @@ class Rounds:
         return guarantee_of(self.epsilons(sigma=sigma, delta=delta), delta=delta)
 
     def sigma_for(self, *, epsilon: float, delta: float, accountant: Accountant = "tighter") -> float:
-        """Returns a sigma for a target (epsilon, delta). The resulting epsilon is at most 0.2% below the target.
+        """Returns the noise's standard deviation for a target. Its epsilon is at most 0.2% below ``epsilon``.
 
         Raises:
             ConfigurationError: A number is out of range, or the target requires a noise multiplier above 1,000.
@@ -137,7 +137,7 @@ def guarantee_of(epsilons: Mapping[str, float], *, delta: float) -> Guarantee:
 def _multiplier_for(rate: float, rounds: int, epsilon: float, delta: float, accountant: Accountant) -> float:
     """Returns the smallest noise multiplier for a target. The search takes seconds, so the result is cached.
 
-    The multiplier is the same for every population size and every rho.
+    The multiplier is the same for every population size and clipping norm.
     """
     return least_noise(lambda z: min(_accountants(rate, rounds, z, delta, accountant).values()), epsilon)
 
@@ -170,7 +170,7 @@ _NOTHING = Guarantee(view="models", epsilon=math.inf, delta=0.0, method="no nois
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SideBySide:
-    """Noise that a target requires, and the guarantee of the noise that is used instead.
+    """Noise that a target epsilon requires and noise that is actually used, each with its guarantee.
 
     Args:
         honest_sigma: Standard deviation that meets the target.
@@ -195,7 +195,7 @@ def side_by_side(rounds: Rounds, *, epsilon: float, delta: float, sigma: float |
 
     Args:
         rounds: The planned rounds.
-        epsilon: Target at ``delta``.
+        epsilon: Target for the central epsilon.
         delta: Delta of both guarantees.
         sigma: Standard deviation that is used. By default the required one; 0 means no noise, which guarantees nothing.
     """
@@ -212,8 +212,8 @@ class PeerLedger:
     """Tracks the local epsilon that one peer has spent against the learner, which knows who sent each report.
 
     Args:
-        epsilon: eps1 + eps2, epsilon of one report.
-        participations: t, reports so far.
+        epsilon: Epsilon of one report, for direction and length together.
+        participations: Number of reports so far.
         budget: Largest total epsilon that the peer allows; None: no limit.
 
     Raises:
@@ -269,7 +269,7 @@ class PeerLedger:
 def most_participations(*, sampling_rate: float, rounds: int, population: int, tail: float = 1e-6) -> int:
     """Returns a number of reports that no peer exceeds in ``rounds`` rounds, with probability 1 - ``tail``.
 
-    The number is the (1 - tail/N)-quantile of Bin(T, q), by the union bound over the peers.
+    By the union bound over the peers, it is the (1 - tail/population)-quantile of Bin(rounds, sampling_rate).
     """
     from scipy import stats
 
@@ -312,5 +312,5 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
 
 
 def safe_projection(mechanism: Separated) -> float:
-    """Returns the smallest rho that clips no report: the largest output norm, with a margin for rounding."""
+    """Returns the smallest clipping norm that changes no report: the largest output norm plus a rounding margin."""
     return mechanism.output_norm * (1.0 + 1e-9 + stretch(mechanism.dimension))

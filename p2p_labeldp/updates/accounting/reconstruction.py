@@ -1,13 +1,13 @@
 """Upper bound on the probability that an adversary reconstructs a peer's data. It is useful even for a large epsilon.
 
-A breach means that an adversary with all of a peer's releases estimates f(X) within distance alpha, X the peer's data.
+A breach means that an adversary with all of a peer's releases estimates a function of its data within distance alpha.
 Before any release, the best estimate succeeds with probability p(alpha), the prior. A release of epsilon eps changes
 the odds of any event by a factor of at most e^eps, so
 
     success <= e^eps p / (1 + (e^eps - 1) p),
 
 which is never above 1. A Bayesian adversary reaches it for PrivUnit2 if alpha is the radius of the cap. The paper
-states the weaker bound e^eps p. A peer that takes part t times has released t eps.
+states the weaker bound e^eps p. A peer that takes part t times has a total epsilon of t eps.
 
 Priors are given for a uniform direction on the sphere of R^k and for a uniform subset of a dictionary. Any other prior
 can be given as log p. All calculations use logarithms, because p = 1e-50 and e^eps = 1e48 are usual values. Bounds on
@@ -31,13 +31,13 @@ MAX_DICTIONARY, MAX_MEMBERS = 10**6, 10**4
 
 
 def log_sphere_prior(*, dimension: int, alpha: float, on_sphere: bool = True) -> float:
-    """Returns the log of the largest probability to guess a uniform direction within ``alpha`` before any release.
+    """Returns the log of the best probability of guessing a uniform direction within ``alpha`` before any release.
 
     Args:
-        dimension: k; the direction is a unit vector in R^k.
+        dimension: Number of coordinates of the direction, which is a unit vector.
         alpha: Euclidean distance that counts as a breach; positive.
-        on_sphere: Whether the estimate is a unit vector too. A ball around it then holds the cap of threshold 1 -
-            alpha^2/2. Otherwise the best estimate lies inside the sphere, and its ball holds the cap of threshold
+        on_sphere: Whether the estimate is a unit vector too. It then succeeds if its cosine with the direction is at
+            least 1 - alpha^2/2. Otherwise the best estimate lies inside the sphere, and needs a cosine of
             sqrt(1 - alpha^2).
 
     Raises:
@@ -61,8 +61,7 @@ def log_sphere_prior(*, dimension: int, alpha: float, on_sphere: bool = True) ->
 
 
 def log_dictionary_prior(*, size: int, members: int, wrong: int) -> float:
-    """Returns the log of the probability to guess a uniform subset of a dictionary with at most ``wrong`` wrong
-    members.
+    """Returns the log-probability of guessing a uniform subset of a dictionary with at most ``wrong`` wrong words.
 
     The probability is the sum over j <= h of C(m, j) C(N-m, j) / C(N, m), for a guess of m members with j wrong ones.
 
@@ -92,7 +91,7 @@ class ReconstructionBound:
     """Bound on how well an adversary can reconstruct a peer's data from its private releases.
 
     Args:
-        log_prior: log p, p the best probability before any release; at most 0.
+        log_prior: Log-probability that the best guess succeeds before any release; at most 0.
         epsilon: Epsilon of one release: for ``separated``, that of direction and length together.
         participations: Number of releases.
 
@@ -116,7 +115,7 @@ class ReconstructionBound:
 
     @property
     def log_success(self) -> float:
-        """log of an upper bound on the probability of a breach: the prior odds times e^(t eps)."""
+        """Logarithm of ``success``, whose odds are the prior odds times e^total_epsilon."""
         if self.log_prior == 0.0:
             return 0.0
         bound = log_sigmoid(self.total_epsilon + _log_odds(self.log_prior))
@@ -124,12 +123,12 @@ class ReconstructionBound:
 
     @property
     def success(self) -> float:
-        """Upper bound on the probability of a breach, at most 1."""
+        """Upper bound on the probability that the adversary reconstructs the data, at most 1."""
         return math.exp(self.log_success)
 
     @property
     def log_success_of_paper(self) -> float:
-        """log of the paper's bound min(1, p e^(t eps)), never below ``log_success``."""
+        """Logarithm of the bound of Bhowmick et al., min(1, prior * e^total_epsilon); never below ``log_success``."""
         return min(0.0, self.total_epsilon + self.log_prior + _slack(self.log_prior, self.total_epsilon))
 
     def summary(self) -> dict[str, float]:
@@ -149,7 +148,7 @@ def largest_epsilon(*, log_prior: float, success: float, participations: int = 1
     """Returns the largest epsilon of one release that keeps the probability of a breach at or below ``success``.
 
     Args:
-        log_prior: log p.
+        log_prior: Log-probability of a breach (a successful reconstruction) before any release.
         success: Accepted probability of a breach; above the prior.
         participations: Number of releases with that epsilon.
 

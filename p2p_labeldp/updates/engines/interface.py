@@ -105,14 +105,13 @@ def standardised(features: npt.ArrayLike, manifest: FederationManifest | Federat
 def compute_of(
     manifest: FederationManifest | FederationTerms, model: Model, features: npt.ArrayLike, labels: npt.ArrayLike
 ) -> Compute:
-    """Returns the function that computes one peer's update from a model and its own rows, shapes (m, d) and (m,).
+    """Returns a function from model parameters to the update of a peer with ``features`` (m, d) and ``labels`` (m,).
 
-    Finite rows can overflow under the learner's shift and scale. The peer must not skip the round then, because a
-    learner could use it to find peers with large features. The update is then not finite, which the peer's state
-    machine handles.
+    Standardising with the learner's shift and scale can overflow. That raises no error here, because a peer that
+    dropped out would reveal its large features. The peer's state machine later replaces the non-finite update by zeros.
 
     Raises:
-        ConfigurationError: The features are not finite. The peer finds such data before any round.
+        ConfigurationError: The features are not finite. This is detected before the first round.
     """
     rows, own = standardised(features, manifest), np.asarray(labels)
     if not np.isfinite(np.asarray(features, dtype=np.float64)).all():
@@ -129,7 +128,7 @@ def compute_of(
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class UpdateStudy:
-    """Input of the engines.
+    """Input of an engine: the parameters of a run of private updates, and the data of all peers.
 
     Args:
         terms: Public parameters of the run.
@@ -137,7 +136,7 @@ class UpdateStudy:
         labels: One label for each peer, shape (n,).
         seed: Seed of all random choices; None if each party has a secret instead.
         budget: Largest total epsilon of each peer; None: no limit.
-        peers_per_process: For the engine with processes.
+        peers_per_process: Number of peers in each process, for the engine ``processes``.
     """
 
     terms: FederationTerms
@@ -151,7 +150,7 @@ class UpdateStudy:
         return len(self.labels)
 
     def rows_of(self, ordinal: int) -> tuple[npt.NDArray[np.float64], npt.NDArray[np.integer]]:
-        """Returns the rows of one peer: shapes (1, d) and (1,)."""
+        """Returns the features and the label of one peer, with shapes (1, d) and (1,)."""
         return self.features[ordinal : ordinal + 1], self.labels[ordinal : ordinal + 1]
 
 
@@ -173,7 +172,7 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
     epsilon: float | None = None
 
     def coins(self) -> Replay | Secret:
-        """Random choices of the peer."""
+        """Returns the source of the peer's random choices."""
         return coins_of(self.seed, self.ordinal, self.secret)
 
     def contributor(
@@ -234,7 +233,7 @@ def specs_of(study: UpdateStudy, *, learner: Address, ordinals: Iterable[int] | 
 
 
 class TrainedModel(msgspec.Struct, frozen=True, kw_only=True):
-    """Result of the learner.
+    """Final model parameters, and counts of the updates that the learner received.
 
     ``cohorts`` has the number of updates in each round. ``participations`` has the number of updates of each peer by
     its name, including those that were too late for an average.
@@ -247,7 +246,7 @@ class TrainedModel(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def trained(averager: Aggregator) -> TrainedModel:
-    """Returns the result of a learner's state machine."""
+    """Returns the current model and update counts of a learner's state machine."""
     return TrainedModel(
         parameters=tuple(averager.parameters.tolist()),
         cohorts=averager.cohorts,

@@ -157,10 +157,10 @@ async def run(
     sink: Sink,
     stopped: asyncio.Event,
 ) -> TrainedModel:
-    """Starts listening, waits for its order, and serves the run.
+    """Starts listening, waits for the run's parameters, and serves the run.
 
     Args:
-        order: Called with the address; returns the order. Until then, peers are asked to try again.
+        order: Gets the learner's address and returns the parameters. Until it returns, peers are asked to try again.
         keys: Keys of the learner.
         place: Host and port to listen on.
         sink: Called with events.

@@ -30,7 +30,7 @@ class MaskedRun:
 
     Args:
         study: The peers and the parameters of the run.
-        average: The mechanism.
+        average: Encodes updates as noisy integers, and decodes their sum.
     """
 
     def __init__(self, study: UpdateStudy, average: MaskedAverage) -> None:
@@ -50,7 +50,7 @@ class MaskedRun:
         return Trained(model=self._trained(parameters, complete=True), seconds=time.monotonic() - began)
 
     def virtual(self, on_fact: Callable[[Event], None]) -> Trained:
-        """Runs the protocol, with real masks and shares."""
+        """Runs all rounds on the in-memory network, with real masks and secret shares."""
         network = VirtualNetwork(rng=random.Random(self._seed))  # noqa: S311  latencies are no secret
         learner, peers = self.parties()
         for address, peer in peers.items():
@@ -94,7 +94,7 @@ class MaskedRun:
         return learner, peers
 
     def _values(self, ordinal: int, number: int, parameters: Vector) -> Integers:
-        """Returns one peer's noisy vector. An unsampled peer also computes its update, so that it takes as long."""
+        """Returns one peer's noisy vector. An unsampled peer also computes its update, to prevent a timing leak."""
         takes_part = self._manifest.takes_part(Replay(self._seed, ordinal).sampling_word(round_id=b"", number=number))
         noise = self._average.noise(ShareWords(self._seed, number, first=ordinal), members=1)
         return noise + takes_part * self._update(ordinal, parameters)

@@ -26,7 +26,7 @@ async def run_contributors(
 
     Args:
         specs: Input of each peer.
-        sink: Called with events, except those of single messages, which would be too many.
+        sink: Called with events, except the very frequent ``Exchanged`` events.
         stopped: Ends the peers early.
         patience: Seconds to wait for the learner to open its run.
     """

@@ -26,8 +26,7 @@ def play(study: UpdateStudy) -> Trained:
     """Runs all rounds.
 
     Raises:
-        ConfigurationError: There is no seed. Without one, peers have secrets of their own, and this engine has no
-            peers.
+        ConfigurationError: The run has no seed, which this engine needs because it has no peers that hold secrets.
     """
     seed = study.seed
     if seed is None:

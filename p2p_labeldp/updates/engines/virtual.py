@@ -60,6 +60,6 @@ def play(study: UpdateStudy, *, latency: tuple[float, float] = DEFAULT_LATENCY) 
 
 
 def join(network: VirtualNetwork, opened: OpenedFederation, spec: ContributorSpec, keys: KeyRing) -> None:
-    """Starts a peer now."""
+    """Adds a peer to the in-memory network and starts it at the current virtual time."""
     name = hashlib.sha256(keys.peer_id).hexdigest()[:8]
     network.add(spec.contributor(opened, keys=keys), Address(keys.peer_id, f"peer-{name}", 1))

@@ -26,10 +26,10 @@ def log_point(d: int, k: int) -> float:
 
 
 def tail_weights(d: int, k: int) -> npt.NDArray[np.float64]:
-    """Returns Pr[K = k + i] / Pr[K = k] for i = 0, 1, ... until the rest is below 1e-17 of the sum; 2k > d.
+    """Returns Pr[K = k + i] / Pr[K = k] for i = 0, 1, ..., where K ~ Bin(d, 1/2) and 2k > d.
 
-    The length is at most about 4.5 sqrt(d), because at s standard deviations beyond z = (2k - d) / sqrt(d) the tail
-    falls faster than exp(-z s - s^2/2).
+    The omitted terms are below 1e-17 of the sum. The length is at most about 4.5 sqrt(d), because at s standard
+    deviations beyond z = (2k - d) / sqrt(d) the tail falls faster than exp(-z s - s^2/2).
     """
     deviation = math.sqrt(d)
     z = (2 * k - d) / deviation

@@ -37,9 +37,9 @@ class Direction(ABC):
     """Mechanism that releases a private, unbiased estimate of a vector of length 1 in the mechanism's norm.
 
     Args:
-        dimension: d, 1 to 10^8.
+        dimension: Number of coordinates d, 1 to 10^8.
         epsilon: Stated epsilon, at least ``epsilon_exact``.
-        epsilon_exact: log(p/(1-p)) + log((1-P)/P) > 0.
+        epsilon_exact: Exact privacy loss, above 0; the module's docstring has the formula.
 
     Raises:
         ConfigurationError: A parameter is out of range, or the stated epsilon is below the exact one.
@@ -81,11 +81,11 @@ class Direction(ABC):
     @property
     @abstractmethod
     def threshold(self) -> dict[str, float]:
-        """Returns the parameters that determine the cap, for the summary."""
+        """Entries of ``summary`` that define the cap, the set of outputs close to the true direction."""
 
     @abstractmethod
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:
-        """Returns whether each output Z, shape (n, d), is in the cap of each point, shape (k, d); shape (n, k)."""
+        """Returns an (n, k) array: whether each of n outputs lies in the cap around each of k input ``points``."""
 
     @abstractmethod
     def measure(self, update: Update) -> Measured:
@@ -101,8 +101,7 @@ class Direction(ABC):
 
     @abstractmethod
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
-        the random numbers differ."""
+        """Vectorised ``privatise`` for independent rows, shape (n, d). It consumes ``rng`` in a different order."""
 
     @abstractmethod
     def release(self, measured: Measured, scale: float, rng: np.random.Generator) -> Vector:
@@ -110,7 +109,7 @@ class Direction(ABC):
 
     @property
     def log_odds(self) -> float:
-        """log(p / (1-p)), p the probability of drawing from the cap."""
+        """Log-odds that the output is drawn from the cap around the true direction."""
         return self.epsilon_exact + self.log_cap_mass - self.log_complement
 
     @property
@@ -125,7 +124,7 @@ class Direction(ABC):
         return log_sigmoid(odds) - self.log_cap_mass, log_sigmoid(-odds) - self.log_complement
 
     def log_density(self, outputs: Vector, points: Vector) -> Vector:
-        """Returns the log-density of each output, shape (n, d), for each point, shape (k, d); shape (n, k)."""
+        """Returns an (n, k) array: the log-density of each of n outputs, given each of k ``points`` as the input."""
         return np.where(self.in_cap(outputs, points), *self.log_densities)
 
     @property
@@ -135,7 +134,7 @@ class Direction(ABC):
 
     @property
     def output_norm(self) -> float:
-        """1/m, the norm of every output before rounding to the grid. It is infinite if outputs are unbounded."""
+        """Norm of every output before rounding, 1/``m``. It is infinite if outputs are unbounded."""
         return math.exp(-self.log_m)
 
     @property
@@ -164,7 +163,8 @@ class Direction(ABC):
 class EuclideanDirection(Direction):
     """Base class of mechanisms for Euclidean unit vectors u.
 
-    The output is Z = (T u + S W) / m, rounded to a public grid. W is a uniform unit vector orthogonal to u.
+    The output is Z = (T u + S W) / m, rounded to a public grid. T and S are the random components along and across u, W
+    is a uniform unit vector orthogonal to u, and m is the debiasing constant.
 
     The vector is normalised here, in double precision, so privacy does not depend on the caller's arithmetic. A vector
     of zeros has no direction and is treated as a uniformly random one. The output is then a mixture of private outputs,
@@ -194,13 +194,12 @@ class EuclideanDirection(Direction):
             rng: Source of the noise. For privacy it must be keyed by a secret (``keyed_stream``).
 
         Returns:
-            Z, shape (d,), float64, with mean update/|update|.
+            A float64 vector of shape (d,) with mean update/|update|.
         """
         return self.release(self.measure(update), 1.0, rng)
 
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
-        the random numbers differ."""
+        """Vectorised ``privatise`` for independent rows, shape (n, d). It consumes ``rng`` in a different order."""
         units, _ = self.unit_rows(updates)
         along, across = self.parts(len(units), rng)
         scale = math.exp(-self.log_m)

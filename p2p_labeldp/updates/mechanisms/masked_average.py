@@ -1,8 +1,8 @@
 """Average of a round's updates whose noise the peers add themselves, under masks.
 
-Definition. A sampled peer clips its update to norm rho and truncates it to integers of norm at most 1024. Any other
-peer takes zeros. Every peer adds a discrete Gaussian with variance v to each number. The learner gets only the sum, and
-multiplies it by rho / (1024 q N).
+Definition. A sampled peer clips its update to norm rho and truncates it to integers of norm at most 1024. All other
+peers use zeros. Every peer adds a discrete Gaussian with variance v to each number. The learner gets only the sum, and
+multiplies it by rho / (1024 q N), where q N is the expected number of sampled peers.
 
 So the learner sees neither an update nor who was sampled, and the guarantee of the subsampled Gaussian mechanism holds
 against it too. ``accounting.gaussian_shares`` computes the continuous Gaussian noise that gives the same guarantee as
@@ -35,7 +35,7 @@ class MaskedAverage:
         dimension: Number of coordinates, d.
         radius: Norm rho to which updates are clipped.
         expected_cohort: Expected number of sampled peers, q N.
-        group: All N peers.
+        group: The peers that share the masked sum, which are all N peers.
         share_variance: Variance v of the noise that one peer adds to each integer.
 
     Raises:

@@ -4,9 +4,9 @@ Definition. From the reports Z_1, ..., Z_n of a round release
 
     (Z_1' + ... + Z_n') / c + N(0, sigma^2 I),   Z' = Z min(1, rho / |Z|),
 
-where c = q N is the expected cohort. The actual cohort size is as private as its members, so it cannot be the divisor.
-A round without reports releases noise like any other. One report more or less changes the sum by at most rho, in the
-Euclidean norm of all coordinates together.
+where rho is the clipping norm and c the expected number of reports. The actual number is private, so it cannot be the
+divisor. A round without reports releases noise like any other. One report more or less changes the sum by at most rho,
+in the Euclidean norm of all coordinates together.
 
 Each Z' is rounded to a public grid towards zero, and the sum is exact (``noise_grid``). So the last digits of a release
 reveal nothing, and the order of the reports does not matter. Without noise (sigma = 0) nothing is private: reports are
@@ -68,7 +68,7 @@ class NoisyAverage:
             )
 
     def shrink(self, report: Vector) -> Vector:
-        """Returns the report if its norm is at most rho, otherwise the vector of norm rho in its direction.
+        """Returns the report, scaled down to the norm ``projection`` if it is longer.
 
         Raises:
             ConfigurationError: The shape is wrong, or an entry is NaN or infinite.
@@ -76,11 +76,11 @@ class NoisyAverage:
         return clip(report, self.projection, self.dimension)
 
     def total(self, reports: Iterable[Vector]) -> Integers | Vector:
-        """Clips each report to norm rho and adds the reports up.
+        """Clips each report to the norm ``projection`` and adds the reports up.
 
         Returns:
-            Shape (d,): multiples of the grid's step, the same in any order of the reports. Without noise, real numbers
-            added in the order given.
+            The sum, shape (d,), as integers in steps of the noise grid, so the order of the reports does not matter.
+            Without noise, it is a floating-point sum in the given order.
 
         Raises:
             ConfigurationError: A report is invalid, or there are too many for so little noise.
@@ -101,7 +101,7 @@ class NoisyAverage:
         return total
 
     def add_noise(self, total: Integers | Vector, rng: np.random.Generator) -> Vector:
-        """Adds noise to the sum of the reports and divides by the expected cohort. For ``rng`` see ``noise_grid``."""
+        """Adds noise to the sum of the reports and divides by their expected number. For ``rng`` see ``noise_grid``."""
         noisy = total if self.sigma == 0 else self._grid.release(total.astype(np.int64, copy=False), rng)
         return noisy / self.expected_cohort
 
@@ -115,7 +115,7 @@ class NoisyAverage:
 
 
 def _squares(steps: Integers, limit: int) -> int:
-    """Returns the sum of the squares of ``steps``. A sum of about ``limit`` or less does not overflow."""
+    """Returns the sum of the squares of ``steps``. It uses integers that are wide enough for ``limit``."""
     if limit < LARGEST_SUM:
         return int(np.dot(steps, steps))
     return int(np.dot(steps.astype(object), steps.astype(object)))  # Python's integers have no largest value

@@ -35,7 +35,7 @@ class Measured:
     Args:
         values: The update divided by 2^exponent, shape (d,), float32 or float64, contiguous.
         norm: Norm of ``values``; 0 only if the update is 0.
-        exponent: 0 except for updates of extreme size.
+        exponent: Power of two that was divided out to avoid overflow or underflow; usually 0.
     """
 
     values: Floats
@@ -52,8 +52,9 @@ class Measured:
 
 
 def check_update(update: Update, shape: tuple[int, ...]) -> Floats:
-    """Returns the update as a contiguous float32 or float64 array of ``shape`` (-1 means any length), with unchecked
-    entries.
+    """Returns the update as a contiguous float32 or float64 array of ``shape`` (-1 means any length).
+
+    It does not check that the entries are finite.
 
     Raises:
         ConfigurationError: The shape is wrong, or entries are neither integers nor real floats.
@@ -95,7 +96,7 @@ def clip(update: Update, max_radius: float, dimension: int) -> npt.NDArray[np.fl
 
 
 def maximum(update: Update, dimension: int) -> Measured:
-    """Checks an update of shape (dimension,) and measures its largest entry."""
+    """Checks an update of shape (dimension,) and measures its largest absolute entry."""
     values = check_update(update, (dimension,))
     return Measured(values=values, norm=_peak(values), exponent=0)
 

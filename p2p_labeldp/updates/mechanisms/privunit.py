@@ -45,13 +45,15 @@ _ROUNDING = 1e-12
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PrivUnit2(EuclideanDirection):
-    """Parameters of the mechanism; create it with ``calibrated`` or ``of_parameters``.
+    """Privatises a direction by drawing a unit vector whose density is higher in a spherical cap around it.
+
+    Create it with ``calibrated`` or ``of_parameters``.
 
     Args:
-        dimension: d, 1 to 10^8.
+        dimension: Number of coordinates d, 1 to 10^8.
         epsilon: Stated epsilon, at least ``epsilon_exact``.
-        log_gap: log(1 - gamma^2) < 0, which determines the cap (gamma itself rounds to 1 for small caps).
-        epsilon_exact: log(p/(1-p)) + log((1-P)/P) > 0. For a given cap it determines p, the probability of the cap.
+        log_gap: log(1 - gamma^2) < 0 for the cap's minimum cosine gamma, which itself rounds to 1 for small caps.
+        epsilon_exact: Exact privacy loss, above 0. It determines the probability of drawing from the cap.
 
     Raises:
         ConfigurationError: A parameter is out of range, or the stated epsilon is below the exact one.
@@ -82,8 +84,8 @@ class PrivUnit2(EuclideanDirection):
 
     @classmethod
     def of_parameters(cls, *, dimension: int, gamma: float, cap_probability: float) -> PrivUnit2:
-        """Returns the mechanism with a given threshold and probability of the cap. It states its exact epsilon, rounded
-        up."""
+        """Returns the mechanism whose output has a cosine of at least ``gamma`` with the input with probability
+        ``cap_probability``. Its ``epsilon`` is the exact one, rounded up."""
         check_number(cap_probability, "cap_probability", above=0, below=1)
         c = cap(dimension, log_gap_of(gamma))
         level = math.log(cap_probability) - math.log1p(-cap_probability) + c.log_complement - c.log_mass
@@ -97,12 +99,12 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def gamma(self) -> float:
-        """Threshold of the cap."""
+        """Threshold of the cap: the smallest cosine between a vector in the cap and the true direction."""
         return self._cap.gamma
 
     @property
     def log_cap_mass(self) -> float:
-        """log P, P the cap's share of the sphere."""
+        """Logarithm of the cap's share P of the sphere."""
         return self._cap.log_mass
 
     @property
@@ -112,7 +114,7 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def log_m(self) -> float:
-        """Logarithm of the debiasing constant m, with E[V | u] = m u. Every output has norm 1/m."""
+        """Logarithm of the constant m that a draw is divided by to remove bias. Every output has norm 1/m."""
         return privunit_calibration.log_constant(self._cap, self.epsilon_exact)
 
     @property
@@ -129,7 +131,8 @@ class PrivUnit2(EuclideanDirection):
     def covariance(self) -> tuple[float, float]:
         """Variances of the output along the true direction and in each of the d-1 orthogonal directions.
 
-        The second is (1 - gamma m) / (d m^2). The two are equal at the exact optimum, where gamma = m.
+        The second is (1 - gamma m) / (d m^2), for the cap's threshold gamma and the debiasing constant m. The two are
+        equal with the calibration "exact", where gamma = m.
         """
         c, d = self._cap, self.dimension
         if d == 1:
@@ -149,7 +152,7 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def threshold(self) -> dict[str, float]:
-        """The cap's threshold gamma by name, for the summary."""
+        """The cap's threshold ``gamma``, as an entry of ``summary``."""
         return {"gamma": self.gamma}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:

@@ -1,8 +1,8 @@
 """Chooses the parameters of PrivUnit2 for an epsilon: the cap's ``log_gap`` and the exact epsilon.
 
-Let p be the probability of drawing from the cap and P the cap's mass. The exact epsilon is log(p/(1-p)) + log((1-P)/P).
-For a given cap, this epsilon determines p. It is more precise than p at a small epsilon, where p and P differ only in
-their last digits.
+Let p be the probability of drawing from the cap, and let P, M and gamma be the cap's mass, first moment and threshold.
+The exact epsilon is log(p/(1-p)) + log((1-P)/P). For a given cap, this epsilon determines p. It is more precise than p
+at a small epsilon, where p and P differ only in their last digits.
 
 ``exact`` sets the exact epsilon to the requested epsilon. With p eliminated, the debiasing constant is
 
@@ -41,9 +41,9 @@ _HALF = math.log(0.5)
 
 
 def exact(dimension: int, epsilon: float) -> tuple[float, float]:
-    """Returns log_gap and exact epsilon with the smallest error among all PrivUnit2 of exact epsilon ``epsilon``.
+    """Returns the fields ``log_gap`` and ``epsilon_exact`` of the most accurate PrivUnit2 for ``epsilon``.
 
-    For d = 1 the mechanism is binary randomized response for every threshold, which is then set to m = tanh(eps/2).
+    In one dimension, every cap gives binary randomized response. The cap's threshold is then set to tanh(epsilon/2).
     """
     check_dimension(dimension)
     target = just_below(check_epsilon(epsilon))
@@ -75,8 +75,7 @@ def exact(dimension: int, epsilon: float) -> tuple[float, float]:
 
 
 def theorem1(dimension: int, epsilon: float) -> tuple[float, float]:
-    """Returns log_gap and exact epsilon with the smallest error that the paper's Theorem 1 allows at eps + eps0 =
-    ``epsilon``.
+    """Like ``exact``, but limited to the parameters that Theorem 1 of Bhowmick et al. allows for ``epsilon``.
 
     Raises:
         ConfigurationError: ``dimension`` is below 3, where condition (16a) does not bound the privacy loss.

@@ -1,4 +1,4 @@
-"""PrivUnitG: PrivUnit2 with a Gaussian instead of the sphere. One number calibrates it for every dimension.
+"""PrivUnitG: PrivUnit2 with a Gaussian instead of the sphere. Its calibration does not depend on the dimension.
 
 Definition. Let u be a unit vector of R^d, gamma > 0 and p in (0, 1). Draw t ~ N(0, 1) given t >= gamma with probability
 p, otherwise given t < gamma, and g ~ N(0, I). Release Z = sigma (g - <g, u> u + t u), sigma = 1/m, where
@@ -7,7 +7,7 @@ p, otherwise given t < gamma, and g ~ N(0, I). Release Z = sigma (g - <g, u> u +
 
 The exact epsilon and the density of Z relative to N(0, sigma^2 I) are those in ``direction``. As for PrivUnit2, m is
 largest for a given epsilon where m(gamma) = gamma. There sigma = 1/gamma and Z has covariance sigma^2 I. Outputs are
-unbounded. A learner that projects reports must consider the tail of their norm, which is of order sigma sqrt(d).
+unbounded. A learner that clips reports must consider the tail of their norm, which is of order sigma sqrt(d).
 
 On randomness see ``privunit``.
 
@@ -36,13 +36,13 @@ Vector = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PrivUnitG(EuclideanDirection):
-    """Parameters of the mechanism; create it with ``calibrated``.
+    """Privatises a direction as a Gaussian vector that tends to point that way; create it with ``calibrated``.
 
     Args:
-        dimension: d, 1 to 10^8.
+        dimension: Number of coordinates d, 1 to 10^8.
         epsilon: Stated epsilon, at least ``epsilon_exact``.
-        gamma: Threshold of t, in standard deviations; positive.
-        epsilon_exact: log(p/(1-p)) + log((1-P)/P) > 0.
+        gamma: Threshold for the component along the true direction, in standard deviations; positive.
+        epsilon_exact: Exact privacy loss, above 0. It determines the probability of drawing above the threshold.
 
     Raises:
         ConfigurationError: A parameter is out of range, or the stated epsilon is below the exact one.
@@ -73,7 +73,7 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def log_cap_mass(self) -> float:
-        """log P, P the probability that a Gaussian exceeds gamma."""
+        """Logarithm of the probability that a standard Gaussian exceeds gamma."""
         return float(log_ndtr(-self.gamma))
 
     @property
@@ -111,7 +111,7 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def threshold(self) -> dict[str, float]:
-        """The threshold gamma and the standard deviation sigma by name, for the summary."""
+        """The threshold gamma and the standard deviation sigma as entries of ``summary``."""
         return {"gamma": self.gamma, "sigma": self.sigma}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:

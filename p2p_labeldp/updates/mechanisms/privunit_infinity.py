@@ -36,13 +36,14 @@ Vector = npt.NDArray[np.float64]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PrivUnitInfinity(Direction):
-    """Parameters of the mechanism; create it with ``calibrated``.
+    """Privatises a vector in [-1, 1]^d as a scaled vector of random signs; create it with ``calibrated``.
 
     Args:
-        dimension: d, 1 to 10^8.
+        dimension: Number of coordinates d, 1 to 10^8.
         epsilon: Stated epsilon, at least ``epsilon_exact``.
-        threshold_agreements: k, d/2 < k <= d.
-        epsilon_exact: log(p/(1-p)) + log((1-P_k)/P_k) > 0.
+        threshold_agreements: Outputs are more likely if they share at least this many signs with the randomly rounded
+            input; above d/2 and at most d.
+        epsilon_exact: Exact privacy loss, above 0. It determines the probability of drawing such an output.
 
     Raises:
         ConfigurationError: A parameter is out of range, or the stated epsilon is below the exact one.
@@ -71,22 +72,22 @@ class PrivUnitInfinity(Direction):
 
     @property
     def log_cap_mass(self) -> float:
-        """log P_k, the share of the sign vectors with at least k agreements."""
+        """Log-probability that uniform signs match the input in at least ``threshold_agreements`` entries."""
         return _log_tail(self.dimension, self.threshold_agreements)[0]
 
     @property
     def log_complement(self) -> float:
-        """Logarithm of the share of sign vectors with fewer than k agreements."""
+        """Log-probability that uniform signs match the input in fewer than ``threshold_agreements`` entries."""
         return math.log1p(-math.exp(self.log_cap_mass))
 
     @property
     def log_m(self) -> float:
-        """Logarithm of the debiasing constant m, with E[V | u] = m u. Every output entry is 1/m or -1/m."""
+        """Logarithm of the constant m that a draw is divided by to remove bias. Every output entry is 1/m or -1/m."""
         return _log_constant(self.dimension, self.threshold_agreements, self.epsilon_exact)
 
     @property
     def squared_length(self) -> float:
-        """d, the squared length of a corner of the cube."""
+        """Squared Euclidean length of a vector of signs, which equals the dimension."""
         return float(self.dimension)
 
     @property
@@ -96,14 +97,14 @@ class PrivUnitInfinity(Direction):
 
     @property
     def threshold(self) -> dict[str, float]:
-        """The minimum number of agreements and the debiasing constant m by name, for the summary."""
+        """``threshold_agreements`` and the debiasing constant ``m``, as entries of ``summary``."""
         return {"threshold_agreements": self.threshold_agreements, "m": self.m}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:
-        """Returns whether outputs and points agree in at least k entries.
+        """Returns whether each output shares at least ``threshold_agreements`` signs with each of ``points``.
 
         Raises:
-            ConfigurationError: A point is not a corner of the cube. Its density would have more than two values.
+            ConfigurationError: A point has an entry other than -1 or 1, so it has no single cap.
         """
         if not np.all(np.abs(points) == 1.0):
             raise ConfigurationError("an entry is not -1 or 1; only corners of the cube are possible", field="points")
@@ -119,10 +120,10 @@ class PrivUnitInfinity(Direction):
         return maximum_rows(updates, self.dimension)
 
     def privatise(self, update: Update, rng: np.random.Generator) -> Vector:
-        """Privatises one point of the cube, shape (d,), float64. The mean of the output is the point.
+        """Privatises one vector in [-1, 1]^d. Returns an unbiased estimate of it, shape (d,), float64.
 
         Raises:
-            ConfigurationError: An entry is outside [-1, 1]. ``separated`` scales updates privately.
+            ConfigurationError: An entry is outside [-1, 1]. Use ``Separated`` for updates of any size.
         """
         measured = self.measure(update)
         _refuse_outside(measured.norm)
@@ -140,8 +141,7 @@ class PrivUnitInfinity(Direction):
         return np.where(positive, amplitude, -amplitude)
 
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
-        the random numbers differ."""
+        """Vectorised ``privatise`` for independent rows, shape (n, d). It consumes ``rng`` in a different order."""
         points = check_update(updates, (-1, self.dimension))
         _refuse_outside(float(np.abs(points).max(initial=0.0)))
         agreements = self.agreements(len(points), rng)
@@ -169,10 +169,10 @@ class PrivUnitInfinity(Direction):
 
 
 def _subset(d: int, size: int, rng: np.random.Generator) -> npt.NDArray[np.bool_]:
-    """Draws a uniform subset of ``size`` of d places, shape (d,).
+    """Draws a uniform subset of ``size`` out of ``d`` indices, as a Boolean mask.
 
-    Each place is first selected independently. Given its size, this selection is uniform, and it stays uniform when
-    uniformly drawn places are added or removed to reach the right size. Drawing places without replacement takes four
+    Each index is first selected independently. Given its size, this selection is uniform, and it stays uniform when
+    uniformly drawn indices are added or removed to reach the right size. Drawing without replacement takes four
     times as long.
     """
     chosen = np.empty(d, dtype=np.bool_)

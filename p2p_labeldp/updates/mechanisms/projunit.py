@@ -1,8 +1,8 @@
 """ProjUnit: projects a direction to k random dimensions and privatises it there.
 
-Definition. W is a public random k x d matrix that is drawn independently of u. The peer reports R = PrivUnitG(Wu /
-|Wu|) in R^k, which is epsilon-locally private given W. The learner estimates Z = W^T R / c, which is unbiased over W
-and R, with c = E|Wu|:
+Definition. W is a public random k x d matrix that is drawn independently of the direction u. The peer reports R =
+PrivUnitG(Wu / |Wu|) in R^k, which is epsilon-locally private given W. The learner estimates Z = W^T R / c, which is
+unbiased over W and R, with c = E|Wu|. G is the gamma function:
 
     "rotation"   W = sqrt(d/k) times k rows of a uniform random rotation,
                  c = sqrt(d/k) G((k+1)/2) G(d/2) / (G(k/2) G((d+1)/2))
@@ -38,12 +38,12 @@ MAX_ENTRIES = 5 * 10**7
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProjUnit:
-    """Parameters of the mechanism; create it with ``calibrated``.
+    """Privatises a direction after a random projection to fewer dimensions; create it with ``calibrated``.
 
     Args:
         dimension: Number of coordinates, d.
-        inner: Mechanism in k dimensions, k <= d.
-        projection: "rotation" or "gaussian".
+        inner: Mechanism for the projected vector, which has k <= d dimensions.
+        projection: Kind of random matrix, "rotation" or "gaussian".
 
     Raises:
         ConfigurationError: k is above d, or the projection is unknown.
@@ -69,8 +69,10 @@ class ProjUnit:
     def calibrated(
         cls, *, dimension: int, epsilon: float, projected: int | None = None, projection: Projection = "rotation"
     ) -> ProjUnit:
-        """Returns the ``epsilon``-locally private mechanism on ``projected`` dimensions, by default max(50, 50
-        epsilon)."""
+        """Returns the ``epsilon``-locally private mechanism on ``projected`` dimensions.
+
+        The default is max(50, 50 epsilon), but at most ``dimension``.
+        """
         if projected is None:
             inner = PrivUnitG.calibrated(dimension=1, epsilon=epsilon)  # checks epsilon
             projected = min(check_dimension(dimension), max(50, math.ceil(50 * inner.epsilon)))
@@ -84,7 +86,7 @@ class ProjUnit:
 
     @property
     def epsilon(self) -> float:
-        """Stated epsilon."""
+        """Local epsilon that is guaranteed for one report; at least ``epsilon_exact``."""
         return self.inner.epsilon
 
     @property
@@ -121,7 +123,7 @@ class ProjUnit:
         return second / self.c**2 - 1.0
 
     def summary(self) -> dict[str, float]:
-        """Returns the constants of the inner mechanism by name, and the error of the estimate."""
+        """Returns the parameters of the projection and of PrivUnitG by name, and the estimate's mean squared error."""
         own = {"projected": self.projected, "c": self.c}
         return {**own, **self.inner.summary(), "variance": self.variance}
 
@@ -143,7 +145,7 @@ class ProjUnit:
         return rows
 
     def privatise(self, update: Update, matrix: Vector, rng: np.random.Generator) -> Vector:
-        """Returns the peer's report R, shape (k,)."""
+        """Projects an update with ``matrix`` and returns its privatised direction, shape (projected,)."""
         values = euclidean(update, self.dimension).values  # scaled if its squares would overflow
         return self.inner.privatise(self._checked(matrix) @ values.astype(np.float64), rng)
 
@@ -168,6 +170,5 @@ class ProjUnit:
 
 
 def log_gamma_step(n: int) -> float:
-    """Returns log G(n/2) - log G((n+1)/2) as log B(n/2, 1/2) - log G(1/2), because the difference of large lgammas
-    loses digits."""
+    """Returns lgamma(n/2) - lgamma((n+1)/2). It uses the beta function, because the subtraction would lose digits."""
     return log_beta_half(0.5 * n) - 0.5 * math.log(math.pi)

@@ -1,7 +1,7 @@
 """Sum of many privatised reports, exact or with the right mean and covariance only.
 
 Definition. From updates w_1, ..., w_n the learner gets Z_1' + ... + Z_n', Z_i the report by ``separated`` and Z' = Z
-min(1, rho / |Z|). There are three modes, and each result names its own:
+min(1, rho / |Z|). There are three modes:
 
 - "exact" draws every Z_i.
 - "moments" draws the lengths S_i as the peers do, shrinks them, and replaces the sum of the n directions by one
@@ -12,7 +12,7 @@ min(1, rho / |Z|). There are three modes, and each result names its own:
   would have turned out.
 - "clipped" adds the updates, clipped to r_max, without privacy.
 
-An update that is not finite is refused and counts as an update of zeros, as peers do it.
+An update that is not finite is refused and counts as an update of zeros, as it does for real peers.
 
 Source: Bhowmick et al., arXiv 1812.00984. The covariance at the optimum is derived in this project (``privunit``).
 """
@@ -45,7 +45,7 @@ class Summed:
     """Sum of the reports of a cohort.
 
     Args:
-        total: Shape (d,).
+        total: The sum, shape (d,).
         reports: Number of reports, n.
         refused: Number of updates that were not finite.
     """
@@ -62,7 +62,7 @@ class ReportSum:
     Args:
         mechanism: Mechanism of the peers.
         projection: Norm rho to which reports are clipped, above 0.
-        mode: "exact", "moments" or "clipped".
+        mode: "exact" draws every report, "moments" approximates the sum by a Gaussian, and "clipped" adds no noise.
 
     Raises:
         ConfigurationError: A value is out of range, or "moments" is combined with a direction whose covariance is not
@@ -81,7 +81,7 @@ class ReportSum:
             self._spreads()
 
     def of(self, updates: Iterable[Floats], rng: np.random.Generator) -> Summed:
-        """Returns the sum over ``updates``, each of shape (d,), added in their order.
+        """Returns the simulated sum of the reports for ``updates``, each of shape (d,), added in their order.
 
         Raises:
             ConfigurationError: An update has the wrong shape or type.

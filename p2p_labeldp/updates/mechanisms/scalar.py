@@ -1,9 +1,9 @@
 """ScalarDP and ScalarRelDP: privatise the length of a vector.
 
-Definition. Let e_0 < e_1 < ... < e_k be end points with e_0 = 0. Clip r to [0, r_max] and round it at random to one of
-its two neighbouring end points, J, so that E[e_J] = r. Keep J with probability e^eps / (e^eps + k); otherwise replace
-it by one of the other k indices, uniformly. The result J' is a mixture: with probability lambda = (1-t)/(1+kt), t =
-e^-eps, it is J, otherwise any of the k + 1 indices, uniformly. So
+Definition. Let e_0 < e_1 < ... < e_k be grid points with e_0 = 0. Clip the length r to [0, r_max] and round it at
+random to a neighbouring grid point e_J, so that E[e_J] = r. Keep J with probability e^eps / (e^eps + k); otherwise
+replace it by one of the other k indices, uniformly. The result J' is a mixture: with probability lambda = (1-t)/(1+kt),
+t = e^-eps, it is J, otherwise any of the k + 1 indices, uniformly. So
 
     Z = (e_J' - (1-lambda) mean(e)) / lambda,   E[Z] = r,
     Var Z = [lambda (r-e_i)(e_(i+1)-r) + (1-lambda) var(e) + lambda (1-lambda) (r - mean(e))^2] / lambda^2,
@@ -11,7 +11,7 @@ e^-eps, it is J, otherwise any of the k + 1 indices, uniformly. So
 in which every term is positive. The mechanism is exactly eps-locally private. The output is one of k + 1 public
 numbers, and its index is drawn by comparing integers, so its digits reveal only the index.
 
-ScalarDP has equally spaced end points, and its error is the same for all lengths. ScalarRelDP has geometric end points,
+ScalarDP has an equally spaced grid, and its error is the same for all lengths. ScalarRelDP has a geometric grid,
 and its error is relative to r, which suits the small updates late in training.
 
 On randomness see ``privunit``.
@@ -38,7 +38,7 @@ MAX_LEVELS = 1 << 20
 """Largest number k of grid intervals. Rounding then adds at most r_max^2 / 4^21 = 2e-13 r_max^2 to the variance."""
 
 MAX_GRID_EPSILON = 40.0
-"""Above this epsilon, ScalarRelDP keeps its 13,099 end points. Rounding then adds at most 4.1e-7 r^2 to the
+"""Above this epsilon, ScalarRelDP keeps its 13,099 grid points. Rounding then adds at most 4.1e-7 r^2 to the
 variance."""
 
 MIN_RADIUS, MAX_RADIUS = 1e-100, 1e100
@@ -51,8 +51,8 @@ class GridScalar(ABC):
 
     Args:
         epsilon: Epsilon of local privacy, 1e-6 to 1e5.
-        max_radius: r_max. Larger lengths are clipped to it, which makes them biased.
-        levels: k >= 1; the end points are e_0 to e_k.
+        max_radius: Largest length, r_max. Larger lengths are clipped to it, which makes them biased.
+        levels: Number k of grid intervals, at least 1. The grid has k + 1 points.
 
     Raises:
         ConfigurationError: A parameter is out of range.
@@ -69,16 +69,16 @@ class GridScalar(ABC):
 
     @abstractmethod
     def end_points(self, indices: Indices) -> Vector:
-        """Returns the lengths e_j on the grid that have the given indices j."""
+        """Returns the grid points with these indices. Grid points are the values to which a length is rounded."""
 
     @abstractmethod
     def lower_index(self, radii: Vector) -> Indices:
-        """Returns for each clipped length r the index i < k of its grid interval, e_i <= r <= e_(i+1)."""
+        """Returns the index of the grid interval that contains each clipped length, from 0 to ``levels`` - 1."""
 
     @property
     @abstractmethod
     def grid_mean(self) -> float:
-        """Mean of the end points."""
+        """Mean of the grid points, the values to which a length is rounded."""
 
     @property
     @abstractmethod
@@ -88,12 +88,12 @@ class GridScalar(ABC):
     @property
     @abstractmethod
     def scale(self) -> float:
-        """Factor that turns a shifted index or end point into the unbiased output."""
+        """Debiasing factor: the output is ``scale`` * (x - ``offset``) for the randomized grid index or point x."""
 
     @property
     @abstractmethod
     def offset(self) -> float:
-        """Number that is subtracted before the multiplication by ``scale``."""
+        """Debiasing shift: the output is ``scale`` * (x - ``offset``) for the randomized grid index or point x."""
 
     @property
     def epsilon_exact(self) -> float:
@@ -102,23 +102,24 @@ class GridScalar(ABC):
 
     @property
     def log_replace(self) -> float:
-        """log of the probability k / (e^eps + k) that another grid index replaces that of the rounded length."""
+        """Log-probability that another grid point replaces the rounded length: log(levels / (e^eps + levels))."""
         return log_sigmoid(math.log(self.levels) - self.epsilon_exact)
 
     @property
     def keep_probability(self) -> float:
-        """Probability that the rounded length is not replaced, e^eps / (e^eps + k)."""
+        """Probability that the rounded length is not replaced by another grid point, e^eps / (e^eps + levels)."""
         return -math.expm1(self.log_replace)
 
     @property
     def weight(self) -> float:
-        """Weight lambda of the true index in the mixture with a uniform index: (1-t)/(1+kt), t = e^-eps."""
+        """Probability lambda of no redraw, if randomized response is seen as a uniform redraw from all grid points. It
+        equals (1-t)/(1+kt), for k = ``levels`` and t = e^-eps."""
         t = math.exp(-self.epsilon_exact)
         return -math.expm1(-self.epsilon_exact) / (1.0 + self.levels * t)
 
     @property
     def redraw(self) -> float:
-        """Weight of the uniform index in the mixture, 1 - lambda = (k+1)t/(1+kt), in full precision."""
+        """Probability that the grid point is redrawn uniformly: 1 - ``weight``, computed without cancellation."""
         t = math.exp(-self.epsilon_exact)
         return (self.levels + 1) * t / (1.0 + self.levels * t)
 
@@ -146,7 +147,7 @@ class GridScalar(ABC):
         return float(self._variance(r, rounding)[0])
 
     def worst_variance(self) -> float:
-        """Returns the largest variance over all lengths up to r_max. On each interval the variance is concave."""
+        """Returns the largest variance for lengths up to ``max_radius``. It is concave on each grid interval."""
         i = self._worst_intervals()
         low, high = self.end_points(i), self.end_points(i + 1)
         peak = (low + high - 2.0 * self.redraw * self.grid_mean) / (2.0 * self.weight)
@@ -171,7 +172,7 @@ class GridScalar(ABC):
         }
 
     def privatise(self, radius: float, rng: np.random.Generator) -> float:
-        """Privatises one length. The mean of the output is the length, if that is at most r_max.
+        """Privatises one length. The mean of the output is the length, if that is at most ``max_radius``.
 
         Raises:
             ConfigurationError: The length is negative, NaN or infinite.
@@ -203,7 +204,7 @@ class GridScalar(ABC):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScalarDP(GridScalar):
-    """Privatises a length on the equally spaced end points e_j = j r_max / k."""
+    """Privatises a length by randomized response on equally spaced grid points from 0 to ``max_radius``."""
 
     @classmethod
     def calibrated(cls, *, epsilon: float, max_radius: float, levels: int | None = None) -> ScalarDP:
@@ -221,12 +222,13 @@ class ScalarDP(GridScalar):
 
     @property
     def scale(self) -> float:
-        """Factor A in the output A (randomized index - b). With t = e^-eps it equals (1+kt)/(1-t) r_max/k."""
+        """Debiasing factor: the output is ``scale`` * (randomized grid index - ``offset``). It equals the grid spacing
+        divided by ``weight``."""
         return self.max_radius / self.levels / self.weight
 
     @property
     def offset(self) -> float:
-        """Offset b in the output A (randomized index - b). With t = e^-eps it equals k(k+1)t / (2(1+kt))."""
+        """Debiasing shift: the probability of a uniform redraw times the mean grid index, ``levels`` / 2."""
         return 0.5 * self.levels * self.redraw
 
     @property
@@ -249,11 +251,11 @@ class ScalarDP(GridScalar):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScalarRelDP(GridScalar):
-    """Privatises a length on the geometric end points 0 and e_j = alpha nu^j, j = 1..k. The last can exceed r_max.
+    """Privatises a length on a geometric grid: 0 and alpha nu^j, j = 1..levels. The grid can exceed ``max_radius``.
 
     Args:
-        nu: Ratio of neighbouring end points, above 1.
-        alpha: The smallest positive end point is alpha nu.
+        nu: Ratio of neighbouring grid points, above 1.
+        alpha: Scale of the grid, whose smallest positive point is alpha nu.
     """
 
     nu: float
@@ -279,10 +281,11 @@ class ScalarRelDP(GridScalar):
 
     @classmethod
     def calibrated(cls, *, epsilon: float, max_radius: float) -> ScalarRelDP:
-        """Returns the mechanism with nu = 1 + e^(-eps/6), alpha = r_max e^(-5 eps/12), k = ceil(ln(r_max/alpha)/ln nu).
+        """Returns the mechanism with a geometric grid that suits eps = ``epsilon`` and r_max = ``max_radius``.
 
-        The variance is O(r_max^2 e^(-5 eps/6)) below r_max e^(-eps/4) and O(r^2 e^(-eps/3)) above. For eps above
-        ``MAX_GRID_EPSILON`` the end points stay the same.
+        It has nu = 1 + e^(-eps/6), alpha = r_max e^(-5 eps/12) and ceil(ln(r_max/alpha)/ln nu) levels. The variance for
+        a length r is O(r_max^2 e^(-5 eps/6)) below r_max e^(-eps/4) and O(r^2 e^(-eps/3)) above. For eps above
+        ``MAX_GRID_EPSILON`` the grid stays the same.
         """
         grid = min(check_epsilon(epsilon), MAX_GRID_EPSILON)
         nu = 1.0 + math.exp(-grid / 6.0)
@@ -291,17 +294,17 @@ class ScalarRelDP(GridScalar):
         return cls(epsilon=epsilon, max_radius=max_radius, levels=levels, nu=nu, alpha=alpha)
 
     def summary(self, radius: float | None = None) -> dict[str, float]:
-        """Returns the constants of the end points, followed by those of every scalar mechanism."""
+        """Returns the grid parameters ``nu`` and ``alpha``, followed by the entries of ``GridScalar.summary``."""
         return {"nu": self.nu, "alpha": self.alpha, **GridScalar.summary(self, radius)}
 
     @property
     def scale(self) -> float:
-        """Factor 1/lambda in the output (randomized end point - offset) / lambda; lambda is ``weight``."""
+        """Debiasing factor 1/``weight``: the output is ``scale`` * (randomized grid point - ``offset``)."""
         return 1.0 / self.weight
 
     @property
     def offset(self) -> float:
-        """Bias that the uniform index adds to an end point, (1 - lambda) mean(e)."""
+        """Debiasing shift: the probability of a uniform redraw times the mean grid point."""
         return self.redraw * self.grid_mean
 
     @property
@@ -316,7 +319,6 @@ class ScalarRelDP(GridScalar):
         return self._points[indices]
 
     def lower_index(self, radii: Vector) -> Indices:
-        """Returns the last index, at most k - 1, whose end point is at most r."""
         found = np.searchsorted(self._points, radii, side="right") - 1
         return np.minimum(found, self.levels - 1).astype(np.int64)
 

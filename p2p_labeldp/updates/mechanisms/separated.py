@@ -102,7 +102,7 @@ class Separated:
 
     @property
     def output_norm(self) -> float:
-        """Largest norm of a report, in the direction's norm. Grid rounding can add a share of 2^-30 sqrt(d)."""
+        """Largest norm of a report (maximum norm for PrivUnitInfinity), up to a relative error of 2^-30 sqrt(d)."""
         return self.direction.output_norm * self.magnitude.output_norm
 
     def second_moment(self, radius: float) -> float:
@@ -114,15 +114,14 @@ class Separated:
     def variance(self, radius: float) -> float:
         """Returns a report's mean squared Euclidean error for an update w of norm ``radius``, after w is clipped.
 
-        For PrivUnitInfinity it applies to ``radius`` times a corner of the cube. Any other w with that maximum norm has
+        For PrivUnitInfinity it applies to ``radius`` times a vector of signs. Any other w with that maximum norm has
         a variance that is larger by radius^2 d - |w|^2.
         """
         r = min(radius, self.magnitude.max_radius)
         return self.direction.second_moment * self.magnitude.variance(radius) + self.direction.variance * r * r
 
     def summary(self, radius: float | None = None) -> dict[str, float]:
-        """Returns the constants by name. ``variance`` is that of an update of norm ``radius``, by default the
-        largest."""
+        """Returns the epsilons, the output norm, and the variance at norm ``radius`` (default: the clipping norm)."""
         r = self.magnitude.max_radius if radius is None else radius
         return {
             "epsilon_direction": self.direction.epsilon_exact,
@@ -144,8 +143,7 @@ class Separated:
         return self.direction.release(measured, magnitude, rng)
 
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Privatises each row of ``updates`` independently, shape (n, d). The distribution is that of ``privatise``,
-        the random numbers differ."""
+        """Vectorised ``privatise`` for independent rows, shape (n, d). It consumes ``rng`` in a different order."""
         units, norms = self.direction.unit_rows(updates)
         magnitudes = self.magnitude.privatise_many(np.minimum(norms, self.magnitude.max_radius), rng)
         released = self.direction.privatise_many(units, rng)

@@ -1,9 +1,9 @@
 """Samples vectors on a sphere around a given direction u: first a cosine, then a vector with that cosine.
 
-A vector V that is uniform on a cap or on its complement is T u + sqrt(1 - T^2) W. Here T = <V, u> has the density of a
-uniform cosine, restricted to one side of gamma, and W is a uniform unit vector orthogonal to u. The samplers have the
-right distribution for every dimension and threshold and accept at least half of their proposals. Inner products and
-norms are calculated in float64.
+A vector V that is uniform on a cap or on its complement is T u + sqrt(1 - T^2) W. Here T = <V, u> is distributed as the
+cosine of a uniform unit vector, restricted to one side of the cap's threshold gamma, and W is a uniform unit vector
+orthogonal to u. The samplers have the right distribution for every dimension and threshold and accept at least half of
+their proposals. Inner products and norms are calculated in float64.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ _ROWS_AT_ONCE = 1 << 20
 
 
 def draw_cosines(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, Vector]:
-    """Draws T = <V, u> for V uniform on the cap or on its complement.
+    """Draws the cosine T between a cap's centre and a uniform unit vector inside or outside the cap.
 
     Args:
-        c: Cap.
-        off: Shape (n,); True for a draw from the complement.
+        c: The spherical cap.
+        off: Whether each draw lies outside the cap, shape (n,).
         rng: Source of randomness.
 
     Returns:
@@ -51,10 +51,11 @@ def draw_cosines(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, V
 
 
 def _proposals(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, Vector, Side]:
-    """Makes one proposal for every draw.
+    """Runs one step of rejection sampling for ``draw_cosines``. Returns cosines, sines, and which are accepted.
 
-    For a cap with gamma sqrt(d) >= 0.613, 1 - T^2 = (1 - gamma^2) U^(1/a) has a density proportional to t (1-t^2)^(a-1)
-    on [gamma, 1]. Acceptance with probability gamma/T leaves (1-t^2)^(a-1). Otherwise the proposal is the cosine of a
+    Let gamma be the cap's threshold, a = (d-1)/2, and U uniform on (0, 1]. Inside a cap with gamma sqrt(d) >= 0.613,
+    the proposed cosine T solves 1 - T^2 = (1 - gamma^2) U^(1/a) and has a density proportional to t (1-t^2)^(a-1) on
+    [gamma, 1]. Acceptance with probability gamma/T leaves (1-t^2)^(a-1). Otherwise the proposal is the cosine of a
     Gaussian vector, with its sign removed for the cap, and is accepted if it is on the right side of gamma.
     """
     a = 0.5 * (c.dimension - 1)
@@ -75,11 +76,10 @@ def _proposals(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, Vec
 
 
 def place(measured: Measured, along: float, across: float | None, scale: float, rng: np.random.Generator) -> Vector:
-    """Returns scale (along u + across W), with u the direction of ``measured`` and W a uniform unit vector orthogonal
-    to it.
+    """Returns a random vector with the given components along and across the direction u of ``measured``.
 
-    If ``across`` is None, the orthogonal part is a standard Gaussian vector instead of ``across W``. If the norm is 0,
-    u is uniform.
+    The vector is scale (along u + across W), for a uniform unit vector W orthogonal to u. If ``across`` is None, the
+    orthogonal part is a standard Gaussian vector instead of ``across W``. If the norm is 0, u is uniform.
 
     The function passes over one array of Gaussians x twice, chunk by chunk. While x is drawn, <x, u> and |x|^2 are
     summed. The result, x - <x, u> u with the right length plus the part along u, is then one linear combination of x

@@ -8,7 +8,7 @@ For V uniform on the unit sphere of R^d, the density of T = <V, u> is (1 - t^2)^
 
 A cap is given by ``log_gap`` = log(1 - gamma^2) instead of gamma. Doubles next to 1 are too far apart: log_gap still
 distinguishes caps of mass e^-100000. All values are logarithms, and small values are sums of terms with the same sign.
-``1 - I(a, a)`` is never calculated, because it rounds to 0.
+The mass is never calculated as 1 minus an incomplete beta function, because that rounds to 0.
 
 The ratio r = gamma P / M = gamma^2 h, threshold over mean cosine within the cap, says how close the mass is to the
 threshold. log r and log(1 - r) are both stored, each from the expansion in which it is not a difference:
@@ -40,12 +40,12 @@ class Cap:
     """Mass and moments of one spherical cap, as logarithms.
 
     Args:
-        dimension: d, at least 1.
-        log_gap: log(1 - gamma^2), at most 0.
+        dimension: Number of coordinates, at least 1.
+        log_gap: log(1 - gamma^2), at most 0. The threshold gamma is the cap's smallest cosine with its centre.
         log_gamma: log of the threshold.
-        log_mass: log P.
+        log_mass: log of the cap's share P of the sphere.
         log_complement: log(1 - P).
-        log_ratio: log r, r = gamma P / M.
+        log_ratio: log of r, the threshold divided by the mean cosine within the cap.
         log_slack: log(1 - r).
     """
 
@@ -59,7 +59,7 @@ class Cap:
 
     @property
     def gamma(self) -> float:
-        """Threshold. It rounds to 1 for the smallest caps, which ``log_gap`` still distinguishes."""
+        """Smallest cosine with the cap's centre. It rounds to 1 for tiny caps, which ``log_gap`` still tells apart."""
         return math.exp(self.log_gamma)
 
 

@@ -1,9 +1,10 @@
 """Computes and clips one peer's model update, before it is privatised.
 
-Definition. Starting from theta, take s steps of gradient descent at rate r on the mean loss of the peer's own rows. The
-update is (theta - theta_s) / (r s): the mean of the gradients on the way, and for one step the gradient. An update that
-is not finite is refused first, because a test ``norm > limit`` does not catch NaN. Then the whole vector is clipped to
-norm r_max. Clipping layer by layer would bound a different norm than the one that is accounted for.
+Definition. Starting from the model parameters theta, take s steps of gradient descent at rate r on the mean loss of the
+peer's own rows. The update is (theta - theta_s) / (r s): the mean of the gradients on the way, and for one step the
+gradient. An update that is not finite is refused first, because a test ``norm > limit`` does not catch NaN. Then the
+whole vector is clipped to norm r_max. Clipping layer by layer would bound a different norm than the one that is
+accounted for.
 
 Source: Bhowmick et al., arXiv 1812.00984, section 4; McMahan et al., "Communication-efficient learning of deep
 networks", 2017 (several local steps).

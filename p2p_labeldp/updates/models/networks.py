@@ -14,7 +14,7 @@ parameter vector holds the layers in order, weights before biases, in the shapes
     ``CIFAR``  24 x 24 x 3  64, 64    384, 192, 10    1,068,298   normalised
 
 The numbers of parameters are those of Bhowmick et al., arXiv 1812.00984, section 5. The paper does not list the layers;
-these have the right number.
+the layers here give the same numbers.
 
 JAX comes with the extra ``jax`` and is imported when it is first needed. Shapes and numbers of parameters are available
 without it. Gradients are float32; calculate norms in float64.
@@ -47,7 +47,7 @@ _START = 2  # number in the stream DATA, for training
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Network:
-    """Layers of a network.
+    """Convolutional network for square images. It holds the architecture; parameters are passed to its methods.
 
     Args:
         side: Width and height s of an image, in pixels; divisible by 2 once for each convolution.
@@ -55,7 +55,7 @@ class Network:
         filters: Number f of filters of each convolution.
         dense: Units of each dense layer. The last number is that of the classes.
         kernel: Width and height k of a convolution kernel, odd.
-        normalised: Whether responses are normalised.
+        normalised: Whether each convolution block ends with local response normalisation.
 
     Raises:
         ConfigurationError: A number is out of range.
@@ -132,10 +132,10 @@ class Network:
         """Yields the gradient of the mean loss over each peer's rows: n vectors of shape (dimension,).
 
         Args:
-            parameters: Shape (dimension,).
-            features: Shape (n, m, inputs): m rows for each of n peers.
-            labels: Shape (n, m).
-            block: Peers that are differentiated together, each with a gradient in memory. On one CPU core, 1 is
+            parameters: Model parameters, shape (dimension,).
+            features: m flattened images for each of n peers, shape (n, m, inputs).
+            labels: Their classes, shape (n, m).
+            block: Number of peers whose gradients are computed and held in memory at once. On one CPU core, 1 is
                 fastest, because convolutions with a different kernel for each peer are slow there.
 
         Raises:

@@ -41,9 +41,9 @@ class Model(Protocol):
         """Returns the gradient of the mean loss of one peer's rows, shape (dimension,).
 
         Args:
-            parameters: Shape (dimension,).
-            features: Shape (m, d), m >= 1.
-            labels: Shape (m,), indices of classes.
+            parameters: Model parameters, shape (dimension,).
+            features: The peer's rows, shape (m, d), m >= 1.
+            labels: Their classes as indices, shape (m,).
         """
         ...
 
@@ -54,10 +54,10 @@ class Model(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogisticRegression:
-    """Two classes: the loss is log(1 + e^(-s (w x + b))), s = 1 for class 1 and -1 for class 0.
+    """Binary logistic regression with an intercept and the unregularised log loss.
 
     Args:
-        features: d, at least 1.
+        features: Number of features, at least 1.
     """
 
     features: int
@@ -71,7 +71,7 @@ class LogisticRegression:
         return self.features + 1
 
     def initial(self, seed: int) -> Vector:
-        """Returns zeros, because the loss is convex."""
+        """Returns all-zero parameters; a convex loss needs no random start."""
         return np.zeros(self.dimension)
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
@@ -81,17 +81,17 @@ class LogisticRegression:
             return np.append(gaps @ features, gaps.sum()) / len(labels)
 
     def predict(self, parameters: Vector, features: Features) -> npt.NDArray[np.int64]:
-        """Returns 1 where w x + b > 0, otherwise 0."""
+        """Returns class 1 for rows with a positive logit, otherwise class 0."""
         return np.asarray(features @ parameters[:-1] + parameters[-1] > 0, dtype=np.int64)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MultinomialRegression:
-    """K classes by softmax. One of the K weight vectors is redundant.
+    """Softmax regression with one weight vector for each class, although one of the vectors is redundant.
 
     Args:
-        features: d, at least 1.
-        classes: K, at least 2.
+        features: Number of features, at least 1.
+        classes: Number of classes, at least 2.
     """
 
     features: int
@@ -107,7 +107,7 @@ class MultinomialRegression:
         return self.classes * (self.features + 1)
 
     def initial(self, seed: int) -> Vector:
-        """Returns zeros, because the loss is convex."""
+        """Returns all-zero parameters; a convex loss needs no random start."""
         return np.zeros(self.dimension)
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:

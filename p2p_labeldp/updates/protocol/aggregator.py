@@ -17,8 +17,8 @@ it is sent. This is the checkpoint. A learner that crashes during a round has re
 opens the same round again with the same bytes, and peers whose contribution was lost send it again. A learner that
 crashes later continues from the checkpoint. So the noise of a round is only released once.
 
-Participations count for the local guarantee, which is about everything the learner can decrypt. An update counts when
-it arrives, even if it is too late for the average or if its round never ends. A late update is saved immediately,
+The learner counts each peer's updates for the local guarantee, which covers all that it can decrypt. An update counts
+when it arrives, even if it is too late for the average or if its round never ends. A late update is saved immediately,
 because its peer does not send it again. If the learner crashes during a round, its updates count when they arrive
 again. If an update never arrives again, or belonged to a round that was over before the crash, only the peer's own
 ledger contains it.
@@ -54,7 +54,7 @@ MAX_MISSES = 2
 
 
 class AggregatorState(Enum):
-    """State of the run."""
+    """Stage of the learner: running rounds, serving the trained model, or ended."""
 
     OPEN = auto()
     SERVING = auto()
@@ -69,13 +69,13 @@ TRANSITIONS = {
 
 
 class Aggregator(StateMachine):
-    """The learner in one run.
+    """State machine of the learner in a run of private updates.
 
     Args:
         envelope: Signed manifest, as sent to peers.
         opened: The same manifest, verified.
         initial: Model before the first round, shape (dimension,).
-        keys: Keys of the learner, which sign openings.
+        keys: Keys of the learner, which sign each round's model.
         run_keys: Keys for this run only, which decrypt contributions.
         randomness: Source of the noise.
         log: Events that were saved in this run before, the oldest first.
@@ -218,7 +218,7 @@ class Aggregator(StateMachine):
         return RoundReply(b"" if answered else self.opening, answered)  # short if it has the model
 
     def _admitted(self, sender: bytes) -> bool:
-        """Returns whether the sender is admitted. Only the first N peers are, since the average is scaled for N."""
+        """Returns whether the sender is among the first ``population`` peers, the number that the average assumes."""
         if sender not in self._known and len(self._known) < self.opened.manifest.population:
             self._known.add(sender)
         return sender in self._known

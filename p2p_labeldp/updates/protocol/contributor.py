@@ -2,7 +2,8 @@
 
 How it works. The peer asks the learner which round is open. It answers each new round once, with an encrypted
 contribution: its privatised update if its own random choice selects it, otherwise zeros of the same length. Then it
-asks again until the learner sends the opening with number T, which contains the trained model.
+asks again until the learner sends the trained model. An *opening* is the learner's signed message with a round's number
+and model.
 
     state      event      next
     WAITING    opening    ANSWERING   a round is open for which this peer has sent no contribution
@@ -13,7 +14,8 @@ asks again until the learner sends the opening with number T, which contains the
 Sampling. The peer itself decides whether it takes part, by a random choice that derives from its secret and the round's
 id and has the probability that is accounted for. A learner that decided could select the same peer in every round. The
 learner only learns of the decision when it decrypts the contribution. A peer that is not selected, or has spent its
-budget, computes for as long and sends as many bytes. A peer with another probability harms only its own privacy.
+budget, takes as long and sends as many bytes as a selected peer. A peer that uses another probability harms only its
+own privacy.
 
 Data. Only the privatised update depends on the data. A learner could choose a model for which the updates of certain
 peers overflow. If these peers sent nothing or an error, they would reveal themselves. So such an update is refused
@@ -52,7 +54,7 @@ Compute = Callable[[Vector], Vector]
 
 
 class PeerRandomness(Randomness, RoundRandomness, Protocol):
-    """Random choices of a peer."""
+    """Source of a peer's random choices: when it polls, whether it takes part in a round, and its noise."""
 
 
 class ContributorState(Enum):
@@ -72,7 +74,7 @@ TRANSITIONS = {
 
 
 class Contributor(StateMachine):
-    """One peer of a run.
+    """State machine of a peer in a run of private updates.
 
     Args:
         opened: Verified manifest.
@@ -128,7 +130,7 @@ class Contributor(StateMachine):
 
     @property
     def over(self) -> bool:
-        """Whether the peer has its outcome."""
+        """Whether the peer has finished, successfully or not."""
         return self.state is ContributorState.ENDED
 
     def start(self, now: float) -> None:

@@ -47,9 +47,10 @@ Numbers = Annotated[tuple[float, ...], Meta(max_length=MAX_DIMENSION)]
 class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Public parameters of a run, signed by the learner.
 
-    ``shift`` and ``scale`` standardise features. They come from data that need no protection. ``population`` is N, the
-    number of peers, and q N the public divisor of a round's sum. ``projection`` is rho. ``round_seconds`` is how long a
-    round waits for missing peers at most. ``run_key`` is a key of the learner for this run only.
+    ``shift`` and ``scale`` standardise features. They come from data that need no protection. A round's sum is divided
+    by ``sampling_rate`` times ``population``, the number of peers. ``projection`` is the norm to which reports are
+    clipped. ``round_seconds`` is how long a round waits for missing peers at most. ``run_key`` is a key of the learner
+    for this run only.
     """
 
     model: Annotated[str, Meta(min_length=1, max_length=64)]
@@ -96,7 +97,7 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
 
     @property
     def planned(self) -> Rounds:
-        """Inputs of privacy accounting: population, sampling rate, number of rounds and projection."""
+        """Inputs of privacy accounting: population, sampling rate, number of rounds and clipping norm."""
         return Rounds(
             population=self.population,
             sampling_rate=self.sampling_rate,
@@ -120,14 +121,14 @@ class FederationManifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unkno
         return word < int(self.sampling_rate * 2**64)
 
     def step(self, parameters: Vector, average: Vector) -> Vector:
-        """Returns the model after a round, limited to the values that peers accept."""
+        """Takes a gradient step with a round's average update, and clips the result to the range that peers accept."""
         with np.errstate(over="ignore"):
             stepped = parameters - self.learning_rate * average
         return np.clip(stepped, -LARGEST_PARAMETER, LARGEST_PARAMETER)
 
 
 class RoundOpening(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Signed opening of a round: run, number, and the model as little-endian doubles."""
+    """Message that opens a round: the run's id, the round's number, and the model as little-endian doubles."""
 
     run_id: Hash
     number: Annotated[int, Meta(ge=0, le=MAX_ROUNDS)]
@@ -135,8 +136,10 @@ class RoundOpening(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_
 
 
 class Contribution(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
-    """Encrypted answer of a peer: its number in a seeded run, whether it has an update, and the update or as many
-    zeros."""
+    """A peer's answer to a round, before encryption.
+
+    ``values`` is its update if ``counts`` is true, otherwise zeros. ``ordinal`` is its number in a seeded run.
+    """
 
     ordinal: Annotated[int, Meta(ge=0, le=10**9)]
     counts: bool
@@ -167,11 +170,11 @@ class OpenedFederation:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class OpenedRound:
-    """Opening whose signature was verified.
+    """Number and model of a round, from a message whose signature was verified.
 
     Args:
         round_id: SHA-256 of the signed envelope.
-        number: 0 to T - 1 for a round, T for the end.
+        number: Number of the round, from 0. The number after the last round marks the trained model.
         parameters: Model, shape (dimension,).
     """
 
@@ -206,7 +209,7 @@ def open_federation(envelope: bytes, *, keys: KeyRing, learner: bytes) -> Opened
 
 
 def sign_round(number: int, parameters: Vector, *, run_id: bytes, keys: KeyRing) -> bytes:
-    """Signs the opening of a round; returns the envelope."""
+    """Signs the message that opens a round with the model ``parameters``; returns the envelope."""
     opening = RoundOpening(run_id, number, parameters.astype("<f8").tobytes())
     return keys.sign(OPENING_KIND, msgspec.msgpack.encode(opening))
 

@@ -3,7 +3,7 @@
 The learner's first request of a round contains the model. The round's id is the digest of this opening, so masks cancel
 only among peers that updated the same model. Each round has new mask keys, because a missing peer's key is revealed.
 
-The peers are given each other's channel keys and store nothing, so only the virtual engine runs them.
+These peers neither exchange their public keys nor save their state, so only the virtual engine can run them.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ class MaskedContributor(StateMachine):
     """State machine of a peer in a run of masked updates. It contributes to each round at most once.
 
     Args:
-        run: Parameters of all sums, with the id of the run in place of a round's.
+        run: Parameters that all rounds' masked sums share. Its ``round_id`` holds the id of the run.
         rounds: Number of rounds that the guarantee is for.
         keys: The peer's keys.
         secret: Secret from which the peer's masks derive.
-        others: Public channel key of each member.
-        values: Returns its noisy integers for the number of a round and its model.
+        others: Each member's public key for encrypted messages between peers.
+        values: Gets a round's number and model, and returns the peer's noisy update as integers.
     """
 
     def __init__(
@@ -67,7 +67,7 @@ class MaskedContributor(StateMachine):
         return self._closed
 
     def start(self, now: float) -> None:
-        """Waits for the learner."""
+        """Does nothing, because this peer only answers the learner's requests."""
 
     def close(self, now: float) -> None:
         self._closed, self._round = True, None

@@ -10,10 +10,10 @@ from p2p_labeldp.updates.protocol.manifest import OpenedFederation
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class UpdatePolicy:
-    """Runs that one peer accepts. None means no limit.
+    """Conditions under which a peer joins a run. A field that is None sets no condition.
 
     Args:
-        epsilon: Largest epsilon of one report, eps1 + eps2.
+        epsilon: Largest epsilon of one report, for direction and length together.
         classes: Expected label space, in order.
         features: Expected number of features.
         learner: Id of the expected learner, 32 bytes.
@@ -31,7 +31,7 @@ class UpdatePolicy:
         check_limit(self.epsilon, "epsilon")
 
     def pinned(self, *, classes: tuple[str, ...], features: int, learner: bytes) -> UpdatePolicy:
-        """Returns a copy of the policy in which each argument fills the field of its name, if that field is None."""
+        """Returns a copy of the policy with the arguments as defaults for the fields that are None."""
         return replace(
             self,
             classes=classes if self.classes is None else self.classes,
@@ -42,7 +42,8 @@ class UpdatePolicy:
     def against(self, opened: OpenedFederation, *, study: bool) -> str | None:
         """Returns why the peer refuses a run, or None if it accepts.
 
-        The data are not used. Epsilon is calculated here and not taken from the manifest.
+        The decision does not depend on the peer's data. Epsilon is that of the mechanism that the peer itself built
+        from the manifest.
         """
         manifest = opened.manifest
         epsilon = opened.mechanism.epsilon
