@@ -52,10 +52,10 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
 def as_yaml(documents: Sequence[Mapping[str, Any]], *, heading: str) -> str:
     """Returns one or more YAML documents as one text, with a comment at the top."""
     comment = "".join(f"# {line}\n" for line in heading.splitlines())
-    return comment + yaml.dump_all(documents, Dumper=_Plain, sort_keys=False, width=120)
+    return comment + yaml.dump_all(documents, Dumper=_DumperWithoutAnchors, sort_keys=False, width=120)
 
 
-class _Plain(yaml.SafeDumper):
+class _DumperWithoutAnchors(yaml.SafeDumper):
     """Writes shared values in full, without YAML anchors."""
 
     def ignore_aliases(self, data: object) -> bool:

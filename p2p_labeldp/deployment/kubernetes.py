@@ -70,13 +70,9 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
     pod["subdomain"] = PEERS
     field = {"fieldPath": "metadata.annotations['batch.kubernetes.io/job-completion-index']"}
     pod["containers"][0]["env"] = [{"name": "JOB_COMPLETION_INDEX", "valueFrom": {"fieldRef": field}}]
-    service = {
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": {"name": PEERS},
-        # Peers are ready when they know other peers, so their addresses must resolve before.
-        "spec": {"clusterIP": "None", "publishNotReadyAddresses": True, "selector": {"app": PEERS}},
-    }
+    # Peers are ready when they know other peers, so their addresses must resolve before.
+    headless = {"clusterIP": "None", "publishNotReadyAddresses": True, "selector": {"app": PEERS}}
+    service = _object("Service", PEERS, spec=headless)
     job = _job(PEERS, pod)
     job["spec"] |= {"completionMode": "Indexed", "completions": count, "parallelism": count}
     if storage_class is None:
@@ -109,22 +105,10 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
             {"name": "round", "configMap": {"name": LEARNER}},
         ],
     )
-    service = {
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": {"name": LEARNER},
-        "spec": {
-            "selector": {"app": LEARNER},
-            "publishNotReadyAddresses": True,
-            "ports": [{"name": "peers", "port": LEARNER_PORT, "targetPort": LEARNER_PORT}],
-        },
-    }
-    config_map = {
-        "apiVersion": "v1",
-        "kind": "ConfigMap",
-        "metadata": {"name": LEARNER},
-        "data": {"round.toml": configuration},
-    }
+    ports = [{"name": "peers", "port": LEARNER_PORT, "targetPort": LEARNER_PORT}]
+    routing = {"selector": {"app": LEARNER}, "publishNotReadyAddresses": True, "ports": ports}
+    service = _object("Service", LEARNER, spec=routing)
+    config_map = _object("ConfigMap", LEARNER, data={"round.toml": configuration})
     job = _job(LEARNER, pod)
     claim = _keep_state(job, "ReadWriteOnce", storage_class)
     return [service, _secret(LEARNER, "learner.key", plan.learner_key + "\n"), config_map, claim, job]
@@ -135,19 +119,17 @@ def encoded(shard: msgspec.Struct) -> str:
     return msgspec.json.encode(shard).decode() + "\n"
 
 
+def _object(kind: str, name: str, **fields: object) -> dict[str, Any]:
+    return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **fields}
+
+
 def _secret(name: str, key: str, text: str) -> dict[str, Any]:
     if len(text.encode()) > SECRET_BYTES:
         raise ConfigurationError(
             f"{key} would have {len(text.encode())} bytes, and a Secret can have {SECRET_BYTES}; use more shards",
             field="--shards",
         )
-    return {
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "metadata": {"name": name},
-        "type": "Opaque",
-        "stringData": {key: text},
-    }
+    return _object("Secret", name, type="Opaque", stringData={key: text})
 
 
 def _keep_state(job: dict[str, Any], access: str, storage_class: str | None) -> dict[str, Any]:
@@ -164,7 +146,7 @@ def _keep_state(job: dict[str, Any], access: str, storage_class: str | None) -> 
     spec: dict[str, Any] = {"accessModes": [access], "resources": {"requests": {"storage": "5Gi"}}}
     if storage_class is not None:
         spec["storageClassName"] = storage_class
-    return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": name}, "spec": spec}
+    return _object("PersistentVolumeClaim", name, spec=spec)
 
 
 def _job(name: str, pod: dict[str, Any]) -> dict[str, Any]:

@@ -10,7 +10,6 @@ import hashlib
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from importlib import import_module
 from typing import Any
 
 import numpy as np
@@ -113,16 +112,20 @@ class NetworkSource:
 
     def _events(self, labels: Array, number: int) -> list[Event]:
         study = self._local_round(labels, self._seed(number))
-        result = import_module(f"p2p_labeldp.engines.{_MODULES[self.engine]}").play(study)  # HTTP takes half a second
-        events: list[Event] = result.facts
-        return events
+        if self.engine == "virtual":
+            from p2p_labeldp.engines import virtual
+
+            return virtual.play(study).facts
+        from p2p_labeldp.engines.processes import launcher  # importing HTTP takes half a second
+
+        return launcher.play(study).facts
 
     def _local_round(self, labels: Array, seed: int) -> LocalRound:
         centres = np.arange(self.clusters, dtype=np.float64)[:, None]
         clustering = Clustering(
             mean=np.zeros(1), scale=np.ones(1), centroids=centres, cluster_of_centroid=np.arange(self.clusters)
         )
-        chosen = phase_lengths.phases(peers=len(labels), engine=self.engine)
+        pace = phase_lengths.phases(peers=len(labels), engine=self.engine)
         return LocalRound(
             terms=RoundParameters(
                 classes=("0", "1"),
@@ -131,8 +134,8 @@ class NetworkSource:
                 flip_probability=self.flip_probability,
                 tolerated_loss=TOLERATED_LOSS,
                 minimum_size=LEAST_SIZE,
-                deadlines=chosen.deadlines(),
-                gossip_period=chosen.gossip_period,
+                deadlines=pace.deadlines(),
+                gossip_period=pace.gossip_period,
                 study=True,
                 quorum=len(labels),
             ),
@@ -147,6 +150,3 @@ class NetworkSource:
     def _seed(self, number: int) -> int:
         words = f"p2p_labeldp audit {self.seed} {self.cluster_size} {number}".encode()
         return int.from_bytes(hashlib.sha256(words).digest()[:8], "big")
-
-
-_MODULES = {"processes": "processes.launcher", "virtual": "virtual"}

@@ -88,18 +88,13 @@ def phases(
 def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs: int = 0) -> Pace:
     """Returns the length of each phase: the value in ``config`` if it is set, otherwise the default of ``phases``. On
     the engine ``processes``, the defaults are extended by the time to compute ``pairs`` pairwise masks."""
-    more = pairs / PAIRS_A_SECOND if engine == "processes" else 0.0
+    masking = pairs / PAIRS_A_SECOND if engine == "processes" else 0.0
     given = config.exchange.deadlines
-    chosen = phases(
-        peers=peers,
-        engine=engine,
-        clusters=clusters,
-        gossip_period=config.network.gossip_period,
-    )
+    default = phases(peers=peers, engine=engine, clusters=clusters, gossip_period=config.network.gossip_period)
     return Pace(
-        gossip_period=chosen.gossip_period,
-        join=chosen.join + more if given.join is None else given.join,
-        exchange=chosen.exchange + more if given.exchange is None else given.exchange,
-        closing=chosen.closing + more if given.closing is None else given.closing,
-        report=chosen.report + more / 2 if given.report is None else given.report,
+        gossip_period=default.gossip_period,
+        join=default.join + masking if given.join is None else given.join,
+        exchange=default.exchange + masking if given.exchange is None else given.exchange,
+        closing=default.closing + masking if given.closing is None else given.closing,
+        report=default.report + masking / 2 if given.report is None else given.report,
     )

@@ -165,15 +165,17 @@ def _stream(
     exchange: str,
 ) -> Iterator[npt.NDArray[np.int64]]:
     size = labels.shape[-1]
-    most = max(1, CHUNK // size)
-    flipped = np.empty(most * size, dtype=np.uint8)
-    mates = np.empty(most * size, dtype=np.int64)
-    first_member = np.repeat(np.arange(most, dtype=np.int64) * size, size) if most > 1 else np.zeros(1, dtype=np.int64)
-    same = np.tile(labels, most) if labels.ndim == 1 else None
-    for start in range(0, clusters, most):
-        block = min(most, clusters - start)
+    per_block = max(1, CHUNK // size)
+    flipped = np.empty(per_block * size, dtype=np.uint8)
+    mates = np.empty(per_block * size, dtype=np.int64)
+    first_member = (
+        np.repeat(np.arange(per_block, dtype=np.int64) * size, size) if per_block > 1 else np.zeros(1, dtype=np.int64)
+    )
+    tiled = np.tile(labels, per_block) if labels.ndim == 1 else None
+    for start in range(0, clusters, per_block):
+        block = min(per_block, clusters - start)
         rows = block * size
-        true = same if same is not None else labels[start : start + block].reshape(-1)
+        true = tiled if tiled is not None else labels[start : start + block].reshape(-1)
         for at in range(0, rows, CHUNK):  # more than one chunk only if a single cluster is larger
             part = slice(at, min(at + CHUNK, rows))
             count = part.stop - part.start
@@ -182,7 +184,7 @@ def _stream(
             if exchange == "resample":
                 mates[part] = resampling.mate_indices(words[:, MATE_WORD], size)
         if exchange == "resample":
-            if most > 1:
+            if per_block > 1:
                 mates[:rows] += first_member[:rows]
             reports = flipped.take(mates[:rows])
         else:

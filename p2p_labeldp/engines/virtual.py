@@ -105,14 +105,12 @@ class Killed(Exception):
     """Simulates ``kill -9`` of a peer or learner. Its ``store`` callback raises this while it stores an event."""
 
 
+@dataclass(slots=True, eq=False)
 class _Node:
-    __slots__ = ("armed", "machine", "peer_id", "store")
-
-    def __init__(self, machine: VirtualParty, peer_id: bytes, store: Callable[[Event], None] | None) -> None:
-        self.machine = machine
-        self.peer_id = peer_id
-        self.store = store
-        self.armed = math.inf  # when its next timer fires
+    machine: VirtualParty
+    peer_id: bytes
+    store: Callable[[Event], None] | None
+    next_wake: float = math.inf  # when its next timer fires
 
 
 class VirtualNetwork:
@@ -148,7 +146,7 @@ class VirtualNetwork:
         """
         self._nodes[address.peer_id] = node = _Node(machine, address.peer_id, store)
         machine.start(self.now)
-        self._settle(node)
+        self._apply_effects(node)
 
     def remove(self, peer_id: bytes) -> None:
         """Removes a state machine, as after a crash. Messages on their way to it are lost."""
@@ -159,7 +157,7 @@ class VirtualNetwork:
         node = self._nodes[to]
         reply = node.machine.receive(message, sender, self.now)
         self.messages += 2
-        return reply if self._settle(node) else None
+        return reply if self._apply_effects(node) else None
 
     def run(self, until: float) -> None:
         """Handles all events up to the virtual time ``until``."""
@@ -176,13 +174,13 @@ class VirtualNetwork:
     def _trace_delivery(self, to: bytes, message: Message) -> None:
         self._trace.update(_time(self.now) + to + type(message).__name__.encode())
 
-    def _state(self, event: Event) -> None:
+    def _record_event(self, event: Event) -> None:
         public = exported(event)
         if public is not None:
             self._trace.update(encode(public))
             self.facts.append(public)
 
-    def _settle(self, node: _Node) -> bool:
+    def _apply_effects(self, node: _Node) -> bool:
         """Carries out the effects of a state machine in order and sets its next timer. False if it crashed."""
         machine = node.machine
         for effect in machine.effects():
@@ -195,19 +193,19 @@ class VirtualNetwork:
                     except Killed:
                         self.remove(node.peer_id)
                         return False
-                self._state(effect.fact)
+                self._record_event(effect.fact)
         due = machine.wake_at()
-        if due is not None and due < node.armed:
-            node.armed = due
+        if due is not None and due < node.next_wake:
+            node.next_wake = due
             self.at(max(due, self.now), self._wake, node, due)
         return True
 
     def _wake(self, node: _Node, due: float) -> None:
-        if node.armed != due or self._nodes.get(node.peer_id) is not node:
+        if node.next_wake != due or self._nodes.get(node.peer_id) is not node:
             return  # replaced by an earlier timer, or the state machine was removed
-        node.armed = math.inf
+        node.next_wake = math.inf
         node.machine.wake(self.now)
-        self._settle(node)
+        self._apply_effects(node)
 
     def _delay(self) -> float:
         return self._least + self._spread * self._rng.random()
@@ -228,7 +226,7 @@ class VirtualNetwork:
         if target is not None:
             self._trace_delivery(to, send.message)
             reply = target.machine.receive(send.message, node.peer_id, self.now)  # type: ignore[arg-type]  # machines send known ones
-            if not self._settle(target):
+            if not self._apply_effects(target):
                 target = None
             elif reply is not None:
                 self.messages += 1
@@ -244,12 +242,12 @@ class VirtualNetwork:
     def _answer(self, node: _Node, send_id: int, reply: Message) -> None:
         if self._nodes.get(node.peer_id) is node:
             node.machine.answered(send_id, reply, self.now)  # type: ignore[arg-type]  # one of AnyMessage
-            self._settle(node)
+            self._apply_effects(node)
 
     def _fail(self, node: _Node, send_id: int, reason: str) -> None:
         if self._nodes.get(node.peer_id) is node:
             node.machine.failed(send_id, reason, self.now)
-            self._settle(node)
+            self._apply_effects(node)
 
 
 JOIN_SPREAD_SECONDS = 1.0  # all peers start within this time
@@ -289,11 +287,11 @@ def cast(study: LocalRound) -> Cast:
         manifest = msgspec.structs.replace(manifest, nonce=study.seed.to_bytes(16, "big"))
     envelope = manifests.sign(manifest, learner_keys)
     learner = Address(learner_keys.peer_id, "learner", 1)
-    drawn = draw_secrets(study)
-    rings = [transparent_keys(coins_of(study.seed, i, secret).identity()) for i, secret in enumerate(drawn)]
+    secrets = draw_secrets(study)
+    rings = [transparent_keys(coins_of(study.seed, i, secret).identity()) for i, secret in enumerate(secrets)]
     specs = peer_specs(
         study,
-        secrets=drawn,
+        secrets=secrets,
         ids=[ring.peer_id for ring in rings],
         places=[(f"peer-{i}", 1) for i in range(len(study))],
         learner=learner,

@@ -52,10 +52,10 @@ def learn(
     resumed = learner.in_a_round(setup.store)
     if proposal is not None and not resumed:
         opened_at = learner.check_proposal(proposal, terms=terms, keys=keys).opened  # before it listens
-    heard: list[Event] = []
+    events: list[Event] = []
 
-    def hear(event: Event) -> None:
-        heard.append(event)
+    def on_event(event: Event) -> None:
+        events.append(event)
         progress.happened(event)
         if setup.sink is not None:
             setup.sink(event)
@@ -73,13 +73,13 @@ def learn(
             say(f"joining can end with {terms.quorum} peers, and anyone can be one of them; enrolments prevent that")
 
     progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=prepared.pace)
-    listening = replace(setup, sink=hear, announce=announce, retold=heard.append)
+    listening = replace(setup, sink=on_event, announce=announce, retold=events.append)
     collected = event_loop.run(learner.run_until_signal(terms, listening, stopping))
     progress.learning()
     noisy = run_round.noisy_of(prepared, collected)
     members = sum(roster.size for roster in collected.rosters)
     counts = {Outcome.REPORTED.value: len(noisy.labels), Outcome.UNREACHABLE.value: members - len(noisy.labels)}
-    traffic = [event for event in heard if isinstance(event, Traffic)]
+    traffic = [event for event in events if isinstance(event, Traffic)]
     model = training.fit(prepared, noisy)
     result = Result(
         peers=members,
@@ -99,7 +99,6 @@ def learn(
         versions=versions(),
         complete=collected.complete,
         unverified=not prepared.split.verified,
-        reports=None,
     )
     basis = Basis(
         engine=Engine.DEPLOYMENT,
@@ -109,7 +108,7 @@ def learn(
         keys=keys,
     )
     # A restarted learner can publish the events of its rosters twice.
-    return Run(result=result, facts=list(dict.fromkeys(heard)), noisy=noisy, config=config, basis=basis)
+    return Run(result=result, facts=list(dict.fromkeys(events)), noisy=noisy, config=config, basis=basis)
 
 
 def learn_from_peers(

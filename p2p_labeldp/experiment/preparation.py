@@ -113,9 +113,9 @@ def prepare(
     config_checks.check_engine(engine)
     public_seed = randomness.check_seed(public_seed if seed is None else seed)
     config_checks.supported(config, engine)
-    own = own_table(config) if table is None else table
-    config_checks.shareable(config, own, seed)
-    split = split_of(config, seed=public_seed, table=own, data_directory=data_directory)
+    user_table = own_table(config) if table is None else table
+    config_checks.shareable(config, user_table, seed)
+    split = split_of(config, seed=public_seed, table=user_table, data_directory=data_directory)
     mechanism: LabelMechanism | MaskedFeatureSums | None = None
     if config.mechanism.kind == feature_sums.KIND:
         mechanism = feature_sums.configured(
@@ -125,7 +125,7 @@ def prepare(
         mechanism = central_mechanisms.mechanism_of(config, len(split.label_space))
     config_checks.flip(config, len(split.label_space))
     peers = len(split.train_labels)
-    if own is not None:
+    if user_table is not None:
         config_checks.rows(config, peers, engine)
     if clustered is None:
         clustered = clustering.clustered(
@@ -143,7 +143,7 @@ def prepare(
             field="clusters.count",
         )
     masking, pairs = _masking(mechanism, sizes, engine) if isinstance(mechanism, MaskedCounts) else (None, 0)
-    chosen = phase_lengths.configured(config, peers=peers, engine=engine, clusters=fitted.count, pairs=pairs)
+    pace = phase_lengths.configured(config, peers=peers, engine=engine, clusters=fitted.count, pairs=pairs)
     key = config.policy.enrolment_key
     study = LocalRound(
         terms=RoundParameters(
@@ -153,8 +153,8 @@ def prepare(
             flip_probability=config.mechanism.flip_probability,
             tolerated_loss=config.mechanism.tolerated_loss,
             minimum_size=minimum_size(config),
-            deadlines=chosen.deadlines(),
-            gossip_period=chosen.gossip_period,
+            deadlines=pace.deadlines(),
+            gossip_period=pace.gossip_period,
             study=True,
             enrolment_key=None if key is None else bytes.fromhex(key),
             quorum=peers if config.exchange.quorum is None else config.exchange.quorum,
@@ -182,12 +182,12 @@ def prepare(
         clusters=clusters,
         sizes=sizes,
         study=study,
-        pace=chosen,
+        pace=pace,
         seconds=time.monotonic() - began,
         mechanism=mechanism,
         public_seed=public_seed,
-        notes=() if own is None else own.notes,
-        reading=None if own is None else own.reading,
+        notes=() if user_table is None else user_table.notes,
+        reading=None if user_table is None else user_table.reading,
     )
 
 

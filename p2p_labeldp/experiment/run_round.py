@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from importlib import import_module
+from functools import partial
 from typing import Any, Protocol
 
 import numpy as np
@@ -102,6 +102,8 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
     The guarantees depend only on the cluster sizes and are cached. The accounting after the round reuses them if all
     peers joined, and otherwise computes the guarantees of the actual rosters.
     """
+    from p2p_labeldp.engines.processes import launcher  # needs aiohttp, which takes half a second to import
+
     accounting = threading.Thread(target=_account_for_plans, args=(prepared,), daemon=True)
 
     def happened(event: Event) -> None:
@@ -109,7 +111,7 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
             accounting.start()
         progress.happened(event)
 
-    played: EngineResult = _launcher().play(prepared.study, on_fact=happened)
+    played = launcher.play(prepared.study, on_fact=happened)
     if accounting.ident is not None:
         accounting.join()
     return played
@@ -122,9 +124,8 @@ def _account_for_plans(prepared: Prepared) -> None:
         for cluster, size in enumerate(prepared.sizes.tolist())
         if size >= max(2, terms.minimum_size)
     ]
-    round_guarantees.of_views(
-        rosters, round_guarantees.of_clusters(rosters, config, len(terms.classes)), config, len(terms.classes)
-    )
+    clusters = round_guarantees.of_clusters(rosters, config, len(terms.classes))
+    round_guarantees.of_views(rosters, clusters, config, len(terms.classes))
 
 
 def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
@@ -145,8 +146,8 @@ def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
     clusters, counts, targets = np.array([report.cluster for report in reports], dtype=np.int64), None, None
     if collected.counted:
         counts = np.zeros((len(prepared.sizes), len(prepared.split.label_space)), dtype=np.int64)
-        for one in collected.counted:
-            counts[one.cluster] = one.counts
+        for counted in collected.counted:
+            counts[counted.cluster] = counted.counts
         targets = nearest_distributions(counts, np.bincount(clusters, minlength=len(counts)))[clusters]
     return Noisy(
         peers=[report.peer for report in reports],
@@ -157,11 +158,6 @@ def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
         labels=np.array([report.label for report in reports], dtype=np.int64),
         names=prepared.split.feature_names,
     )
-
-
-def _launcher() -> Any:
-    """Imports the engine with processes. Only it needs aiohttp, which takes half a second to import."""
-    return import_module("p2p_labeldp.engines.processes.launcher")
 
 
 def _population(prepared: Prepared) -> RoundResult:
@@ -194,7 +190,7 @@ def _population(prepared: Prepared) -> RoundResult:
     reporters = np.flatnonzero(taking_part)
     counts = {Outcome.REPORTED.value: len(reporters), Outcome.ABSTAINED.value: len(taking_part) - len(reporters)}
     return RoundResult(
-        facts=_PopulationFacts(played=played, taking_part=taking_part),
+        facts=_LazyEvents(partial(_population_events, played, taking_part)),
         outcomes={name: count for name, count in counts.items() if count},
         rosters=rosters,
         noisy=Noisy(
@@ -219,7 +215,7 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
     else:
         played = central_release.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
     return RoundResult(
-        facts=_CentralFacts(played=played),
+        facts=_LazyEvents(played.facts),
         outcomes={Outcome.REPORTED.value: len(study)},
         rosters=[],
         noisy=Noisy(
@@ -236,31 +232,24 @@ def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) 
     )
 
 
-@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class _CentralFacts:
-    """Iterable that creates the events of a central release on demand."""
-
-    played: central_release.CentralRelease
-
-    def __iter__(self) -> Iterator[Event]:
-        return self.played.facts()
-
-
-@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class _PopulationFacts:
+@dataclass(frozen=True, slots=True, eq=False)
+class _LazyEvents:
     """Iterable that creates a round's events on demand, because a million peers have four million events."""
 
-    played: population.Round
-    taking_part: npt.NDArray[np.bool_]
+    generate: Callable[[], Iterator[Event]]
 
     def __iter__(self) -> Iterator[Event]:
-        for event in self.played.facts():
-            # The selected member is in the same cluster, so both ends of an answer take part or neither does.
-            assert isinstance(event.peer, int)
-            if self.taking_part[event.peer]:
-                yield event
-            elif isinstance(event, Ended):
-                yield Ended(peer=event.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
+        return self.generate()
+
+
+def _population_events(played: population.Round, taking_part: npt.NDArray[np.bool_]) -> Iterator[Event]:
+    for event in played.facts():
+        # The selected member is in the same cluster, so both ends of an answer take part or neither does.
+        assert isinstance(event.peer, int)
+        if taking_part[event.peer]:
+            yield event
+        elif isinstance(event, Ended):
+            yield Ended(peer=event.peer, outcome=Outcome.ABSTAINED, reason=Reason.CLUSTER_TOO_SMALL)
 
 
 Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]

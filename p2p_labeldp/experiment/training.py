@@ -64,19 +64,19 @@ def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, flo
     split = prepared.split
     if model is None or not len(split.test_labels):
         return None
-    found = verdict_of(
+    verdict = verdict_of(
         _predicted(model, split.test_features),
         split.test_labels,
         label_space=split.label_space,
         commonest=commonest_class(noisy.labels, noisy.clusters, flips, len(split.label_space)),
         flip=max(flips.values(), default=0.0),
     )
-    if found.usefulness is Usefulness.USEFUL or prepared.mechanism is not None:
-        return found
-    return msgspec.structs.replace(found, advice=[*_labels_kept_in_place(prepared), *found.advice])
+    if verdict.usefulness is Usefulness.USEFUL or prepared.mechanism is not None:
+        return verdict
+    return msgspec.structs.replace(verdict, advice=[*_uniform_rr_advice(prepared), *verdict.advice])
 
 
-def _labels_kept_in_place(prepared: Prepared) -> list[str]:
+def _uniform_rr_advice(prepared: Prepared) -> list[str]:
     """Returns a note that recommends UniformRR if a trial on the held-out rows gives a useful model, otherwise [].
 
     Members of a cluster report each other's labels. If clusters mix the classes, a model learns little from that, even

@@ -81,10 +81,10 @@ def profile(run: SavedRun) -> Profile:
     most = max(finite, default=1.0)
     grid = sorted({*(most * step / (POINTS - 1) for step in range(POINTS)), *finite})
     local = [] if math.isinf(cluster.local_epsilon) else [(at, _local(run, cluster, at)) for at in grid]
-    found, losses = _delta(run, cluster)
+    delta_at, losses = _delta(run, cluster)
     return Profile(
         cluster=cluster,
-        learner=[] if found is None else [(at, found(at)) for at in grid],
+        learner=[] if delta_at is None else [(at, delta_at(at)) for at in grid],
         local=local,
         losses=losses,
         bound=_exchanged(run) and classes_of(cluster) > 2,

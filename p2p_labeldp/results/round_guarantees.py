@@ -78,13 +78,10 @@ def of_views(
         with_one = _with_one_member(
             {_plan(roster, 2): stated.epsilon for roster, stated in zip(rosters, clusters, strict=True)}
         )
-    stated = [
-        _views(roster, guaranteed, config.exchange.kind, num_classes, with_one)
-        for roster, guaranteed in zip(rosters, clusters, strict=True)
-    ]
     by_view: dict[str, list[Guarantee]] = {}
-    for guarantee in (guarantee for cluster in stated for guarantee in cluster):
-        by_view.setdefault(guarantee.view, []).append(guarantee)
+    for roster, cluster in zip(rosters, clusters, strict=True):
+        for guarantee in _views(roster, cluster, config.exchange.kind, num_classes, with_one):
+            by_view.setdefault(guarantee.view, []).append(guarantee)
     return [_worst(guarantees) for guarantees in by_view.values()]
 
 
@@ -96,19 +93,18 @@ def plan_permutation(size: int, target_epsilon: float, num_classes: int = 2) -> 
         ClusterTooSmall: The cluster has one member.
     """
     delta = planning.roster_delta(size)
-    room = delta * (1 - planning.MARGIN)
+    limit = delta * (1 - planning.MARGIN)
 
     def holds(flip: float) -> bool:
         if num_classes > 2:
             classes = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip)
-            return min(multiclass.shuffled(classes).delta(target_epsilon), classes.local_delta(target_epsilon)) <= room
+            return min(multiclass.shuffled(classes).delta(target_epsilon), classes.local_delta(target_epsilon)) <= limit
         [loss] = shuffle.profile(cluster_size=size, flip_probability=flip, epsilons=[target_epsilon])
-        return loss.delta <= room
+        return loss.delta <= limit
 
     flip = planning.least_flip(holds, num_classes)
-    while (
-        shuffled_epsilon(size, flip, delta, num_classes) > target_epsilon
-    ):  # one or two steps, because epsilon is rounded
+    # Takes one or two steps, because epsilon is rounded.
+    while shuffled_epsilon(size, flip, delta, num_classes) > target_epsilon:
         flip = planning.next_flip(flip, num_classes)
     return RosterPlan(size=size, delta=delta, holding_minimum=size, flip_probability=flip, num_classes=num_classes)
 
@@ -149,31 +145,31 @@ def _with_one_member(epsilons: dict[RosterPlan, float]) -> dict[RosterPlan, Guar
         epsilons: The epsilon of each roster against the learner alone. With fewer than ``MANY``, the result is empty.
     """
     found: dict[RosterPlan, Guarantee] = {}
-    left = [plan for plan in epsilons if plan.size <= SEARCHED_SIZE and plan.flip_probability > 0]
-    if len(left) < MANY:
-        left = []
-    while left:
-        deltas = [_delta_with_one(plan) for plan in left]
-        first = left[0]
+    pending = [plan for plan in epsilons if plan.size <= SEARCHED_SIZE and plan.flip_probability > 0]
+    if len(pending) < MANY:
+        pending = []
+    while pending:
+        deltas = [_delta_with_one(plan) for plan in pending]
+        first = pending[0]
         roster = (first.size, first.holding_minimum, first.flip_probability)
         epsilon = planning.roster_epsilon(*roster, deltas[0], 1)
-        fits = planning.rosters_fit(left, epsilon, deltas, 1)
+        fits = planning.rosters_fit(pending, epsilon, deltas, 1)
         fits[0] = True
-        for plan, delta, holds in zip(left, deltas, fits, strict=True):
+        for plan, delta, holds in zip(pending, deltas, fits, strict=True):
             if holds:
                 found[plan] = Guarantee(
                     view="learner+1", epsilon=epsilon, delta=delta, method="bound: coalition in the roster"
                 )
-        left = [plan for plan, holds in zip(left, fits, strict=True) if not holds]
+        pending = [plan for plan, holds in zip(pending, fits, strict=True) if not holds]
     for alone in {epsilon for epsilon in epsilons.values() if 0 < epsilon < math.inf}:
-        left = [p for p, e in epsilons.items() if e == alone and SEARCHED_SIZE < p.size <= TRIED_SIZE]
-        for factor in TRIED if len(left) >= MANY else ():
-            deltas = [_delta_with_one(plan) for plan in left]
-            fits = planning.rosters_fit(left, factor * alone, deltas, 1)
-            for plan, delta, holds in zip(left, deltas, fits, strict=True):
+        pending = [p for p, e in epsilons.items() if e == alone and SEARCHED_SIZE < p.size <= TRIED_SIZE]
+        for factor in TRIED if len(pending) >= MANY else ():
+            deltas = [_delta_with_one(plan) for plan in pending]
+            fits = planning.rosters_fit(pending, factor * alone, deltas, 1)
+            for plan, delta, holds in zip(pending, deltas, fits, strict=True):
                 if holds and factor * alone < randomized_response.local_epsilon(plan.flip_probability):
                     found[plan] = Guarantee(view="learner+1", epsilon=factor * alone, delta=delta, method=NOT_SEARCHED)
-            left = [plan for plan in left if plan not in found]
+            pending = [plan for plan in pending if plan not in found]
     return found
 
 

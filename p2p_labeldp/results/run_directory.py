@@ -86,16 +86,16 @@ def claimed(path: str | Path) -> Iterator[RunDirectory]:
         ConfigurationError: The directory has files, is not a directory, or cannot be written.
     """
     directory = Path(path)
-    made, claim = [], -1
+    created, claim = [], -1
     try:
-        made = [d for d in (directory, *directory.parents) if not d.exists()]
+        created = [d for d in (directory, *directory.parents) if not d.exists()]
         directory.mkdir(parents=True, exist_ok=True)
-        first = _content(directory)
-        if first is None:
+        existing = _first_entry(directory)
+        if existing is None:
             claim = os.open(directory / CLAIM, os.O_CREAT | os.O_RDWR | os.O_CLOEXEC, 0o600)
             fcntl.flock(claim, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            first = _content(directory)  # another run can have ended in the meantime
-            if first is not None:
+            existing = _first_entry(directory)  # another run can have ended in the meantime
+            if existing is not None:
                 os.close(claim)
     except FileExistsError as exc:
         raise ConfigurationError(f"{str(path)!r} given, but it is not a directory", field="--out") from exc
@@ -106,9 +106,9 @@ def claimed(path: str | Path) -> Iterator[RunDirectory]:
         raise ConfigurationError(f"{str(path)!r} cannot be written: {exc.strerror}", field="--out") from exc
     except ValueError as exc:  # a path with a null character
         raise ConfigurationError(f"{str(path)!r} given; {exc}", field="--out") from exc
-    if first is not None:
+    if existing is not None:
         raise ConfigurationError(
-            f"{str(path)!r} is not empty (it has {first!r}); choose a new or empty directory",
+            f"{str(path)!r} is not empty (it has {existing!r}); choose a new or empty directory",
             field="--out",
         )
     try:
@@ -119,11 +119,11 @@ def claimed(path: str | Path) -> Iterator[RunDirectory]:
             unfinished.unlink()
         os.close(claim)
         with suppress(OSError):  # it has the run, or other files
-            for new in made:
+            for new in created:
                 new.rmdir()
 
 
-def _content(directory: Path) -> str | None:
+def _first_entry(directory: Path) -> str | None:
     with os.scandir(directory) as entries:
         names = (entry.name for entry in entries)
         return next((name for name in names if name != CLAIM and not name.endswith(_PARTIAL)), None)
@@ -149,11 +149,13 @@ def _write_noisy(noisy: Noisy, file: IO[str]) -> None:
     writer.writerow([*as_texts(names), "cluster", "label"])
     for start in range(0, len(noisy.labels), _ROWS):
         rows = slice(start, start + _ROWS)
-        columns = [_numbers(column) for column in (*noisy.features[rows].T, noisy.clusters[rows], noisy.labels[rows])]
+        columns = [
+            _format_column(column) for column in (*noisy.features[rows].T, noisy.clusters[rows], noisy.labels[rows])
+        ]
         file.writelines(f"{','.join(row)}\n" for row in zip(*columns, strict=True))
 
 
-def _numbers(column: npt.NDArray[Any]) -> list[str]:
+def _format_column(column: npt.NDArray[Any]) -> list[str]:
     """Formats a column of numbers. Each distinct value is formatted once, because most features have few values."""
     column = np.ascontiguousarray(column)
     bits, place = np.unique(column.view(np.int64), return_inverse=True)  # bits tell -0.0 from 0.0

@@ -58,12 +58,12 @@ class SavedModel:
         Args:
             features: Rows to score, shape (m, d), as ``TableReading.apply`` gives them.
         """
-        found = np.zeros((len(features), len(self.reading.classes)))
+        scores = np.zeros((len(features), len(self.reading.classes)))
         score = _KINDS[str(self.arrays["kind"])]
         for start in range(0, len(features), _BLOCK):
             rows = (features[start : start + _BLOCK] - self.arrays["mean"]) / self.arrays["scale"]
-            found[start : start + _BLOCK, self.arrays["present"]] = score(rows, self.arrays)
-        return found
+            scores[start : start + _BLOCK, self.arrays["present"]] = score(rows, self.arrays)
+        return scores
 
 
 def files(model: Any, noisy: Noisy, reading: TableReading) -> dict[str, str | bytes]:
@@ -82,7 +82,7 @@ def files(model: Any, noisy: Noisy, reading: TableReading) -> dict[str, str | by
         mean=scaler.mean_,
         scale=scaler.scale_,
         present=fitted.classes_,
-        **_numbers(fitted, noisy, scaler),
+        **_parameters(fitted, noisy, scaler),
     )
     return {COLUMNS: msgspec.json.format(msgspec.json.encode(reading)).decode() + "\n", MODEL: packed.getvalue()}
 
@@ -102,10 +102,10 @@ def load(directory: str | Path) -> SavedModel:
     try:
         reading = msgspec.json.decode((folder / COLUMNS).read_bytes(), type=TableReading)
         with zipfile.ZipFile(folder / MODEL) as packed:
-            if sum(one.file_size for one in packed.infolist()) > MAX_BYTES:
+            if sum(entry.file_size for entry in packed.infolist()) > MAX_BYTES:
                 raise ValueError(f"{MODEL} is larger than {MAX_BYTES >> 30} GiB")
-        with np.load(folder / MODEL, allow_pickle=False) as found:
-            arrays = {name: found[name] for name in found.files}
+        with np.load(folder / MODEL, allow_pickle=False) as archive:
+            arrays = {name: archive[name] for name in archive.files}
         later = max(int(arrays["version"]), reading.version) > VERSION
         fits = len(arrays["mean"]) == len(reading.features) and str(arrays["kind"]) in _KINDS
     except (OSError, ValueError, KeyError, EOFError, TypeError, zipfile.BadZipFile) as exc:
@@ -120,7 +120,7 @@ def load(directory: str | Path) -> SavedModel:
     return SavedModel(reading=reading, arrays=arrays)
 
 
-def _numbers(fitted: Any, noisy: Noisy, scaler: Any) -> dict[str, Any]:
+def _parameters(fitted: Any, noisy: Noisy, scaler: Any) -> dict[str, Any]:
     """Returns the kind and the parameters of a fitted classifier, as named arrays."""
     if hasattr(fitted, "estimators_"):
         trees = [one.tree_ for one in fitted.estimators_]
@@ -157,7 +157,7 @@ def _numbers(fitted: Any, noisy: Noisy, scaler: Any) -> dict[str, Any]:
 
 
 def _linear(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
-    return _shares(rows @ arrays["weights"].T + arrays["intercept"])
+    return _softmax(rows @ arrays["weights"].T + arrays["intercept"])
 
 
 def _gaussian(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
@@ -165,7 +165,7 @@ def _gaussian(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
         np.log(prior) - (np.log(2 * np.pi * variance) + (rows - mean) ** 2 / variance).sum(axis=1) / 2
         for prior, mean, variance in zip(arrays["priors"], arrays["means"], arrays["variances"], strict=True)
     ]
-    return _shares(np.stack(logs, axis=1))
+    return _softmax(np.stack(logs, axis=1))
 
 
 def _neighbours(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
@@ -196,7 +196,7 @@ def _forest(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
     return total / len(arrays["nodes"])
 
 
-def _shares(logits: Floats) -> Floats:
+def _softmax(logits: Floats) -> Floats:
     powers = np.exp(logits - logits.max(axis=1, keepdims=True))
     return np.asarray(powers / powers.sum(axis=1, keepdims=True))
 

@@ -99,8 +99,8 @@ def read(directory: str | Path) -> SavedRun:
     path = Path(directory)
     try:
         result = results.from_json((path / "result.json").read_bytes())
-        kept = (path / "config.json").read_bytes()
-        config = json.loads(kept)
+        config_bytes = (path / "config.json").read_bytes()
+        config = json.loads(config_bytes)
         with (path / "facts.jsonl").open("rb") as lines:
             happened = add_up(events.decode(line) for line in lines)
     except (OSError, ValueError) as exc:  # a path with a null character is a ValueError, too
@@ -108,7 +108,7 @@ def read(directory: str | Path) -> SavedRun:
         raise ConfigurationError(f"{str(path)!r} is not the directory of a saved run: {reason}", field="DIR") from exc
     except ConfigurationError as exc:
         raise ConfigurationError(f"{str(path)!r} is not a complete run: {exc}", field="DIR") from exc
-    if hashlib.sha256(kept).hexdigest() != result.config_hash:
+    if hashlib.sha256(config_bytes).hexdigest() != result.config_hash:
         raise ConfigurationError(f"{str(path)!r} has the config.json of another run", field="DIR")
     return SavedRun(name=path.resolve().name, result=result, config=config, happened=happened)
 

@@ -76,20 +76,20 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
     """
     names = label_space.classes
     rows = np.bincount(labels, minlength=len(names))
-    found = np.bincount(labels[predicted == labels], minlength=len(names))
-    hits, total, baseline = int(found.sum()), len(labels), int(rows[commonest])
+    correct = np.bincount(labels[predicted == labels], minlength=len(names))
+    hits, total, baseline = int(correct.sum()), len(labels), int(rows[commonest])
     present = _judged(rows)
     count = int(present.sum())
     # One row of each outcome is added, so that 3 of 3 is not taken for certain.
-    shares = (found[present] + 1) / (rows[present] + 2)
+    shares = (correct[present] + 1) / (rows[present] + 2)
     error = math.sqrt(float((shares * (1 - shares) / (rows[present] + 2)).sum())) / count
-    skill = (float((found[present] / rows[present]).mean()) - 1 / count) / (1 - 1 / count) if count > 1 else 0.0
-    doubt = NORMAL * error / (1 - 1 / count) if count > 1 else 1.0
+    skill = (float((correct[present] / rows[present]).mean()) - 1 / count) / (1 - 1 / count) if count > 1 else 0.0
+    margin = NORMAL * error / (1 - 1 / count) if count > 1 else 1.0
     other = f"always predicting {names[commonest]!r}"
     compared = f"{hits} of {total} held-out rows are right; {other} gets {baseline}"
-    if missed := [repr(names[i]) for i in np.flatnonzero((rows > 0) & (found == 0))]:
+    if missed := [repr(names[i]) for i in np.flatnonzero((rows > 0) & (correct == 0))]:
         compared += f"; the model finds no row of {', '.join(missed)}"
-    if skill <= doubt:
+    if skill <= margin:
         usefulness, reason = Usefulness.NONE, f"no better than {other}, as far as {total} held-out rows show"
     elif skill < SMALL_SKILL or hits < baseline:
         usefulness, reason = Usefulness.HARDLY, compared
@@ -100,7 +100,7 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
         sentence=f"{usefulness.value} at this epsilon: {reason}",
         classes=[
             ClassHits(label=name, rows=int(all_), found=int(right))
-            for name, all_, right in zip(names, rows, found, strict=True)
+            for name, all_, right in zip(names, rows, correct, strict=True)
         ],
         commonest=names[commonest],
         interval=_interval(hits, total),

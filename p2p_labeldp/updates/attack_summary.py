@@ -36,9 +36,9 @@ def simulate_attack(
             " --wrong",
             field="attack",
         )
-    words: int = prior["dimension"] if "alpha" in prior else prior["size"]
-    sets = 1 if "alpha" in prior else min(MAX_SETS, math.comb(words, prior["members"]))
-    most = MAX_WORK // (max(words, sets) * max(1, bound.participations))
+    dimension: int = prior["dimension"] if "alpha" in prior else prior["size"]
+    sets = 1 if "alpha" in prior else min(MAX_SETS, math.comb(dimension, prior["members"]))
+    most = MAX_WORK // (max(dimension, sets) * max(1, bound.participations))
     if trials > most:
         possible = (
             f"1 to {most} are possible here"
@@ -46,25 +46,25 @@ def simulate_attack(
             else "even 1 trial is too much work; use fewer dimensions or participations"
         )
         raise ConfigurationError(f"{trials} given; {possible}", field="trials")
-    mechanism = kinds[name].calibrated(dimension=words, epsilon=bound.epsilon)
+    mechanism = kinds[name].calibrated(dimension=dimension, epsilon=bound.epsilon)
     settings: dict[str, Any] = {
         "trials": trials,
         "participations": bound.participations,
         "rng": numpy_generator(check_seed(seed), Stream.ATTACK),
     }
     if "alpha" in prior:
-        found = attack_direction(mechanism, alpha=prior["alpha"], **settings)
+        attack = attack_direction(mechanism, alpha=prior["alpha"], **settings)
     else:
-        found = attack_dictionary(mechanism, members=prior["members"], wrong=prior["wrong"], **settings)
-    above = found.success_lower(1.0 - SIGNIFICANCE) > bound.success
+        attack = attack_dictionary(mechanism, members=prior["members"], wrong=prior["wrong"], **settings)
+    above = attack.success_lower(1.0 - SIGNIFICANCE) > bound.success
     return {
         "mechanism": name,
-        "trials": found.trials,
-        "breaches": found.breaches,
-        "success": found.success,
-        "posterior": found.posterior,
-        "standard_error": found.standard_error,
-        "success_lower": found.success_lower(),
+        "trials": attack.trials,
+        "breaches": attack.breaches,
+        "success": attack.success,
+        "posterior": attack.posterior,
+        "standard_error": attack.standard_error,
+        "success_lower": attack.success_lower(),
         "confidence": CONFIDENCE,
         "seed": seed,
         "verdict": (ConformanceVerdict.FAIL if above else ConformanceVerdict.PASS).value,

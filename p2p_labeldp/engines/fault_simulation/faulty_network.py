@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Protocol
 
@@ -48,23 +49,19 @@ class FaultWatcher(Protocol):
 Tamper = Callable[[AnyMessage, bytes, Message | None], Message | None]
 
 
+@dataclass(slots=True, eq=False)
 class _Process:
     """Process of a peer or learner, from its start to its crash."""
 
-    __slots__ = ("address", "blocked_until", "disk_seconds", "draining", "machine", "skew", "store", "timer", "waiting")
-
-    def __init__(
-        self, machine: VirtualParty, address: Address, store: Callable[[Event], None], skew: float, disk_seconds: float
-    ) -> None:
-        self.machine = machine
-        self.address = address
-        self.store = store
-        self.skew = skew
-        self.disk_seconds = disk_seconds
-        self.timer: float | None = None  # when the next timer fires, by the party's own clock
-        self.blocked_until = 0.0
-        self.waiting: list[Callable[[], None]] = []
-        self.draining = False
+    machine: VirtualParty
+    address: Address
+    store: Callable[[Event], None]
+    skew: float
+    disk_seconds: float
+    timer: float | None = None  # when the next timer fires, by the party's own clock
+    blocked_until: float = 0.0
+    waiting: list[Callable[[], None]] = field(default_factory=list)
+    draining: bool = False
 
 
 class FaultyNetwork(VirtualNetwork):
@@ -91,7 +88,7 @@ class FaultyNetwork(VirtualNetwork):
         self._losses = [fault.probability for fault in faults if isinstance(fault, Loss)]
         self._duplications = [fault for fault in faults if isinstance(fault, Duplication)]
         self._reorderings = [fault for fault in faults if isinstance(fault, Reordering)]
-        self._cuts = [
+        self._partitions = [
             (fault, {places[i] for i in fault.sources}, {places[i] for i in fault.targets})
             for fault in faults
             if isinstance(fault, Partition)
@@ -121,7 +118,7 @@ class FaultyNetwork(VirtualNetwork):
         self._processes[address.peer_id] = process
         self._record_pause(process, self.now)
         machine.start(self._clock(process))
-        self._finish(process)
+        self._run_effects(process)
 
     def alive(self, party: bytes) -> bool:
         """Returns whether the party has a process, running or suspended."""
@@ -142,11 +139,11 @@ class FaultyNetwork(VirtualNetwork):
     def reached(self, to: bytes, message: AnyMessage, sender: bytes) -> Message | None:
         """Delivers a request of a party that has no process yet. Returns the reply, or None if there is none."""
         process = self._processes.get(to)
-        if process is None or self.now < process.blocked_until or process.waiting or self._cut(sender, to):
+        if process is None or self.now < process.blocked_until or process.waiting or self._partitioned(sender, to):
             return None
         reply = process.machine.receive(message, sender, self._clock(process))
         self.messages += 2
-        return reply if self._finish(process) is not None else None
+        return reply if self._run_effects(process) is not None else None
 
     def inject(self, sender: bytes, to: bytes, message: AnyMessage) -> None:
         """Sends a message of a malicious party, whose reply is ignored."""
@@ -164,7 +161,7 @@ class FaultyNetwork(VirtualNetwork):
     def _runs(self, process: _Process) -> bool:
         return self._processes.get(process.address.peer_id) is process
 
-    def _do(self, process: _Process, action: Callable[[], None]) -> None:
+    def _when_unblocked(self, process: _Process, action: Callable[[], None]) -> None:
         """Calls ``action`` now, or as soon as the process can continue."""
         if not self._runs(process):
             return
@@ -190,7 +187,7 @@ class FaultyNetwork(VirtualNetwork):
                 return
             process.waiting.pop()()
 
-    def _finish(self, process: _Process) -> float | None:
+    def _run_effects(self, process: _Process) -> float | None:
         """Carries out the pending effects of the process's state machine in order, and sets its next timer.
 
         Returns the seconds that the disk needs for this, or None if the process crashed.
@@ -206,7 +203,7 @@ class FaultyNetwork(VirtualNetwork):
                         process.store(effect.fact)
                         delay += process.disk_seconds
                     self._watcher.happened(party, effect.fact)
-                    self._state(effect.fact)
+                    self._record_event(effect.fact)
             if crashes is not None:
                 self.kill(party)
                 return None
@@ -216,7 +213,7 @@ class FaultyNetwork(VirtualNetwork):
         due = process.machine.wake_at()
         if due is not None and (process.timer is None or due < process.timer):
             process.timer = due
-            self.at(max(due - process.skew, self.now), partial(self._do, process, partial(self._fire, process, due)))
+            self.at(max(due - process.skew, self.now), self._when_unblocked, process, partial(self._fire, process, due))
         return delay
 
     def _after(self, delay: float, action: Callable[[], None]) -> None:
@@ -230,7 +227,7 @@ class FaultyNetwork(VirtualNetwork):
             return  # replaced by an earlier timer
         process.timer = None
         process.machine.wake(max(self._clock(process), due))  # a rounding error must not make it early
-        self._finish(process)
+        self._run_effects(process)
 
     # -- messages --------------------------------------------------------------------------------------------------
 
@@ -244,13 +241,13 @@ class FaultyNetwork(VirtualNetwork):
                     seconds += latency.seconds * self._rng.paretovariate(1.5)
                 case _:
                     seconds += latency.seconds * self._rng.random()
-        for held in self._reorderings:
-            if self._rng.random() < held.probability:
-                seconds += held.seconds * self._rng.random()
+        for reordering in self._reorderings:
+            if self._rng.random() < reordering.probability:
+                seconds += reordering.seconds * self._rng.random()
         return min(seconds, MAX_LATENCY)
 
-    def _cut(self, sender: bytes, to: bytes) -> bool:
-        for cut, sources, targets in self._cuts:
+    def _partitioned(self, sender: bytes, to: bytes) -> bool:
+        for cut, sources, targets in self._partitions:
             if cut.start <= self.now < cut.start + cut.seconds and (
                 (sender in sources and to in targets) or (not cut.one_way and sender in targets and to in sources)
             ):
@@ -258,7 +255,7 @@ class FaultyNetwork(VirtualNetwork):
         return False
 
     def _lost(self, sender: bytes, to: bytes) -> bool:
-        return self._cut(sender, to) or any(self._rng.random() < probability for probability in self._losses)
+        return self._partitioned(sender, to) or any(self._rng.random() < probability for probability in self._losses)
 
     def _send(self, process: _Process, send: Send) -> None:
         """Sends a request. The sender gets exactly one result by the timeout: a reply or a failure."""
@@ -278,15 +275,15 @@ class FaultyNetwork(VirtualNetwork):
 
             def report() -> None:
                 notify(send.send_id, reply, self._clock(process))  # type: ignore[arg-type]  # `failed` of a str
-                self._finish(process)
+                self._run_effects(process)
 
-            self._do(process, report)
+            self._when_unblocked(process, report)
 
         self.at(self.now + send.timeout, partial(finish, "timeout"))
         arrivals = [self._latency()]
-        for again in self._duplications:
-            if self._rng.random() < again.probability:
-                arrivals.append(arrivals[0] + again.seconds * self._rng.random())
+        for duplication in self._duplications:
+            if self._rng.random() < duplication.probability:
+                arrivals.append(arrivals[0] + duplication.seconds * self._rng.random())
         for latency in arrivals:
             if not self._lost(sender, to):
                 self.at(self.now + latency, partial(self._arrive, to, send.message, sender, finish))  # type: ignore[arg-type]  # one of AnyMessage
@@ -296,16 +293,16 @@ class FaultyNetwork(VirtualNetwork):
         if process is None:
             self.at(self.now + self._latency(), partial(finish, "unreachable"))
         else:
-            self._do(process, partial(self._take, process, message, sender, finish))
+            self._when_unblocked(process, partial(self._handle_request, process, message, sender, finish))
 
-    def _take(
+    def _handle_request(
         self, process: _Process, message: AnyMessage, sender: bytes, finish: Callable[[Message | str], None]
     ) -> None:
         party = process.address.peer_id
         self._trace_delivery(party, message)
         clock = self._clock(process)
         reply = process.machine.receive(message, sender, clock)
-        delay = self._finish(process)
+        delay = self._run_effects(process)
         if delay is None:
             self.at(self.now + self._latency(), partial(finish, "unreachable"))
             return

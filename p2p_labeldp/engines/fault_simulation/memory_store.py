@@ -53,9 +53,11 @@ class MemoryStore:
             case EndedIn() | Abandoned():
                 if self._joined() != fact.round_id:
                     return
-                self._log = [one for one in self._log if isinstance(one, JoinedAs)]
+                self._log = [event for event in self._log if isinstance(event, JoinedAs)]
             case Closed():
-                self._log = [one for one in self._log if not isinstance(one, OpenedWith | Heard | Replied | StepEnded)]
+                self._log = [
+                    event for event in self._log if not isinstance(event, OpenedWith | Heard | Replied | StepEnded)
+                ]
             case _:
                 pass
         self._log.append(fact)

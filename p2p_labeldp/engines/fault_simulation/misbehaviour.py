@@ -27,6 +27,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from p2p_labeldp.engines.fault_simulation.faults import LEARNER, STRANGER, Lie
+from p2p_labeldp.engines.fault_simulation.faulty_network import Tamper
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
@@ -80,9 +81,7 @@ def arrange(play: ScenarioRun, lie: Lie, rng: random.Random) -> None:
     getattr(malicious, lie.how)()
 
 
-def _change_replies(
-    run: ScenarioRun, party: bytes, tamper: Callable[[AnyMessage, bytes, Message | None], Message | None]
-) -> None:
+def _change_replies(run: ScenarioRun, party: bytes, tamper: Tamper) -> None:
     before = run.network.tampers.get(party)
 
     def both(message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
@@ -96,10 +95,10 @@ class _MaliciousPeer:
         self.play, self.rng = play, rng
         self.keys = play.cast.stranger if party == STRANGER else play.cast.rings[party]
         self.party = party
-        self.d = play.cast.opened.manifest.deadlines
+        self.ends = play.cast.opened.manifest.deadlines
         self.round_id = play.cast.opened.round_id
 
-    def _times(self, count: int, start: float, end: float, action: Callable[[], None]) -> None:
+    def _schedule(self, count: int, start: float, end: float, action: Callable[[], None]) -> None:
         for _ in range(count):
             self.play.network.at(self.rng.uniform(start, end), action)
 
@@ -111,9 +110,9 @@ class _MaliciousPeer:
 
     def _roster(self) -> OpenedRoster | None:
         """Returns this peer's roster, or another roster if none lists this peer; None if there are no rosters yet."""
-        found = [rosters.reopen(one.envelope, keys=self.keys) for one in self.play.collector.rosters.values()]
-        mine = [one for one in found if self.keys.peer_id in one.members]
-        return next(iter(mine or found), None)
+        signed = [rosters.reopen(roster.envelope, keys=self.keys) for roster in self.play.collector.rosters.values()]
+        mine = [roster for roster in signed if self.keys.peer_id in roster.members]
+        return next(iter(mine or signed), None)
 
     def _ask(self, *, round_id: bytes | None = None, digest: bytes | None = None) -> None:
         roster = self._roster()
@@ -125,17 +124,17 @@ class _MaliciousPeer:
         roster = self._roster()
         if roster is None:
             return
-        place = round_id or self.round_id
+        round_id = round_id or self.round_id
         manifest = self.play.cast.opened.manifest
         label = bytes([self.rng.randrange(2)])
-        box = self.keys.seal(manifest.round_key, label, info=answer_info(place, roster.digest, self.keys.peer_id))
+        box = self.keys.seal(manifest.round_key, label, info=answer_info(round_id, roster.digest, self.keys.peer_id))
         features = (self.rng.random(),) * self.play.cast.opened.clustering.dimension
         sealed = self.keys.seal(
             manifest.round_key,
             msgspec.msgpack.encode(report.ReportContent(features, box)),
-            info=report.report_info(place, roster.digest, self.keys.peer_id),
+            info=report.report_info(round_id, roster.digest, self.keys.peer_id),
         )
-        self._send(self.play.cast.learner.peer_id, Report(place, roster.digest, sealed))
+        self._send(self.play.cast.learner.peer_id, Report(round_id, roster.digest, sealed))
 
     def _record(self) -> bytes:
         record = PeerRecord(
@@ -145,7 +144,7 @@ class _MaliciousPeer:
             port=1,
             sealing_key=self.keys.sealing_public,
             sequence=self.rng.choice((7, 7, 8)),
-            expires=self.d.report,
+            expires=self.ends.report,
             ordinal=max(self.party, 0),
         )
         return sign_record(record, self.keys)
@@ -160,29 +159,26 @@ class _MaliciousPeer:
     # -- kinds of misbehaviour -------------------------------------------------------------------------------------
 
     def equivocates(self) -> None:
-        topic = Topic.DIRECTORY
-        self._times(
-            6,
-            0.5,
-            self.d.exchange,
-            lambda: self._send(self._random_peer(), Push(self.round_id, topic, (self._record(),))),
-        )
-        self._times(6, self.d.exchange, self.d.closing, self._ready)
+        def push_record() -> None:
+            self._send(self._random_peer(), Push(self.round_id, Topic.DIRECTORY, (self._record(),)))
+
+        self._schedule(6, 0.5, self.ends.exchange, push_record)
+        self._schedule(6, self.ends.exchange, self.ends.closing, self._ready)
 
     def stale(self) -> None:
         def other(message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
             return RosterReply(self.rng.randbytes(80)) if isinstance(message, GetRoster) else reply
 
         _change_replies(self.play, self.keys.peer_id, other)
-        self._times(6, self.d.join, self.d.closing, lambda: self._ask(digest=self.rng.randbytes(32)))
-        self._times(6, self.d.exchange, self.d.closing, lambda: self._ready(digest=self.rng.randbytes(32)))
+        self._schedule(6, self.ends.join, self.ends.closing, lambda: self._ask(digest=self.rng.randbytes(32)))
+        self._schedule(6, self.ends.exchange, self.ends.closing, lambda: self._ready(digest=self.rng.randbytes(32)))
 
         def accuse() -> None:
             roster = self._roster()
             if roster is not None:
                 self._send(self._random_peer(), Contradiction(roster.envelope, self.rng.randbytes(90)))
 
-        self._times(4, self.d.join, self.d.closing, accuse)
+        self._schedule(4, self.ends.join, self.ends.closing, accuse)
 
     def garbage(self) -> None:
         def nonsense(_message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
@@ -201,43 +197,41 @@ class _MaliciousPeer:
                 self._random_peer(), self.rng.choice((some, Push(self.round_id, topic, (noise,)), Receipt(noise)))
             )
 
-        self._times(20, 0.5, self.d.report, send_garbage)
+        self._schedule(20, 0.5, self.ends.report, send_garbage)
 
     def floods(self) -> None:
-        self._times(FLOOD, 0.5, self.d.report, self._ask)
-        self._times(
-            FLOOD // 4,
-            0.5,
-            self.d.report,
-            lambda: self._send(self._random_peer(), Push(self.round_id, Topic.DIRECTORY, ())),
-        )
+        def push_nothing() -> None:
+            self._send(self._random_peer(), Push(self.round_id, Topic.DIRECTORY, ()))
+
+        self._schedule(FLOOD, 0.5, self.ends.report, self._ask)
+        self._schedule(FLOOD // 4, 0.5, self.ends.report, push_nothing)
 
     def silent(self) -> None:
         others = [self.play.cast.learner.peer_id, *(ring.peer_id for ring in self.play.cast.rings)]
-        ignored = {one for one in others if self.rng.random() < 0.5}
+        ignored = {peer_id for peer_id in others if self.rng.random() < 0.5}
         _change_replies(self.play, self.keys.peer_id, lambda _, sender, reply: None if sender in ignored else reply)
 
     def double_asks(self) -> None:
-        self._times(30, self.d.join, self.d.closing, self._ask)
+        self._schedule(30, self.ends.join, self.ends.closing, self._ask)
 
     def double_reports(self) -> None:
-        self._times(8, self.d.exchange, self.d.report, self._report)
+        self._schedule(8, self.ends.exchange, self.ends.report, self._report)
 
     def replays(self) -> None:
         old = self.rng.randbytes(32)
-        self._times(8, self.d.join, self.d.closing, lambda: self._ask(round_id=old))
-        self._times(4, self.d.closing, self.d.report, lambda: self._report(round_id=old))
+        self._schedule(8, self.ends.join, self.ends.closing, lambda: self._ask(round_id=old))
+        self._schedule(4, self.ends.closing, self.ends.report, lambda: self._report(round_id=old))
 
         def replay() -> None:
             if self.play.overheard:
                 to, message = self.rng.choice(self.play.overheard)
                 self._send(to, message)
 
-        self._times(40, self.d.join, self.d.report, replay)
+        self._schedule(40, self.ends.join, self.ends.report, replay)
 
     def stranger(self) -> None:
-        self._times(10, self.d.join, self.d.exchange, self._ask)
-        self._times(4, self.d.closing, self.d.report, self._report)
+        self._schedule(10, self.ends.join, self.ends.exchange, self._ask)
+        self._schedule(4, self.ends.closing, self.ends.report, self._report)
 
 
 def _false_receipts(run: ScenarioRun, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:

@@ -45,12 +45,8 @@ NEVER = 0.15  # share of crashes without a restart
 
 def _slow(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
     distribution = rng.choice(("uniform", "exponential", "pareto"))
-    return [
-        Latency(
-            law=distribution,
-            seconds=round(rng.choice((0.05, 0.2, 0.5)) * (0.2 if distribution == "pareto" else 1.0), 3),
-        )
-    ]
+    seconds = rng.choice((0.05, 0.2, 0.5)) * (0.2 if distribution == "pareto" else 1.0)
+    return [Latency(law=distribution, seconds=round(seconds, 3))]
 
 
 def _lossy(rng: random.Random, _peers: int, _d: Deadlines) -> list[AnyFault]:
@@ -70,28 +66,28 @@ def _partitioned(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]
     parties = list(range(LEARNER, peers))
     rng.shuffle(parties)
     half = rng.randint(1, len(parties) - 1)
-    one, other = parties[:half], parties[half:]
+    sources, targets = parties[:half], parties[half:]
     if rng.random() < 0.5:
-        one, other = one[: rng.randint(1, len(one))], other[: rng.randint(1, len(other))]
+        sources, targets = sources[: rng.randint(1, len(sources))], targets[: rng.randint(1, len(targets))]
     return [
         Partition(
             start=round(rng.uniform(0.0, d.report), 3),
             seconds=round(rng.uniform(0.5, d.report / 2), 3),
-            sources=tuple(sorted(one)),
-            targets=tuple(sorted(other)),
+            sources=tuple(sorted(sources)),
+            targets=tuple(sorted(targets)),
             one_way=rng.random() < 0.4,
         )
     ]
 
 
 def _crashing(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:
-    found: list[AnyFault] = []
+    crashes: list[AnyFault] = []
     for _ in range(rng.choice((1, 1, 2, 3))):
         party = LEARNER if rng.random() < 0.15 else rng.randrange(peers)
         events = FACTS_OF_THE_LEARNER if party == LEARNER else FACTS_OF_PEERS
         about = rng.choice(events) if rng.random() < 0.7 else ""
         away = None if rng.random() < NEVER else round(rng.choice((0.1, 0.3, 1.0, d.report)) * rng.uniform(0.5, 1.0), 3)
-        found.append(
+        crashes.append(
             Crash(
                 party=party,
                 effect=rng.randrange(3) if about else rng.randrange(EFFECTS),
@@ -101,7 +97,7 @@ def _crashing(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:
                 moved=rng.random() < 0.2,
             )
         )
-    return found
+    return crashes
 
 
 def _stopping(rng: random.Random, peers: int, d: Deadlines) -> list[AnyFault]:

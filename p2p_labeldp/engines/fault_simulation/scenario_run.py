@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import random
 from collections import Counter
 from dataclasses import replace
@@ -58,9 +59,7 @@ class ScenarioRun:
         self._ids |= {LEARNER: self.cast.learner.peer_id, STRANGER: self.cast.stranger.peer_id}
         self._parties = {peer_id: party for party, peer_id in self._ids.items()}
         self._malicious = {fault.party for fault in scenario.faults if isinstance(fault, Lie)}
-        self._crashes: list[tuple[Crash, list[int]]] = [
-            (fault, [0]) for fault in scenario.faults if isinstance(fault, Crash)
-        ]
+        self._crashes = [(fault, itertools.count()) for fault in scenario.faults if isinstance(fault, Crash)]
         self._last_crash: dict[int, Crash] = {}
         self._disks = {party: MemoryStore() for party in (LEARNER, *range(len(study)))}
         self._starts = dict.fromkeys(self._disks, 0)
@@ -109,7 +108,7 @@ class ScenarioRun:
             ValueError,
         ) as exc:
             raised = [f"raised {type(exc).__name__}: {exc}"]
-        reports, broken, shifts = self._judged()
+        reports, broken, shifts = self._check_invariants()
         ends = {event.peer: event for event in self._events if isinstance(event, Ended)}
         outcomes = Counter(
             str(end.outcome) if end.reason is None else f"{end.outcome} ({end.reason})" for end in ends.values()
@@ -136,7 +135,7 @@ class ScenarioRun:
         if party == LEARNER:
             machine, address = self._restored(), self.cast.learner
         else:
-            setup = self._party(party, starts)
+            setup = self._peer_setup(party, starts)
             if left := setup.left_behind(self.network.now):
                 for event in left:
                     self._disks[party](event)
@@ -162,10 +161,10 @@ class ScenarioRun:
             address,
             store=self._disks[party],
             skew=late + self._skew(self._ids[party]),
-            disk_seconds=sum(one.seconds for one in faults if isinstance(one, SlowDisk) and one.party == party),
+            disk_seconds=sum(fault.seconds for fault in faults if isinstance(fault, SlowDisk) and fault.party == party),
         )
 
-    def _party(self, party: int, starts: int) -> PeerSetup:
+    def _peer_setup(self, party: int, starts: int) -> PeerSetup:
         """Returns the setup of a peer. A restart changes its randomness, so it repeats only the choices it stored."""
         setup = of_study(self.cast.specs[party], self.cast.rings[party])
         setup = replace(setup, store=self._disks[party], sequence=7)  # type: ignore[arg-type]  # a store in memory
@@ -192,12 +191,10 @@ class ScenarioRun:
         """Returns ``before`` or ``after`` if the scenario lets the party crash at this effect, otherwise None."""
         number = self._parties[party]
         about = type(effect.fact).__name__ if isinstance(effect, Persist) else ""
-        for crash, count in self._crashes:
-            if crash.party == number and crash.about in ("", about):
-                count[0] += 1
-                if count[0] == crash.effect + 1:
-                    self._last_crash[number] = crash
-                    return "before" if crash.before else "after"
+        for crash, effect_numbers in self._crashes:
+            if crash.party == number and crash.about in ("", about) and next(effect_numbers) == crash.effect:
+                self._last_crash[number] = crash
+                return "before" if crash.before else "after"
         return None
 
     def died(self, party: bytes) -> None:
@@ -263,7 +260,7 @@ class ScenarioRun:
 
     # -- after the round -------------------------------------------------------------------------------------------
 
-    def _judged(self) -> tuple[int, list[str], list[tuple[int, int]]]:
+    def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
         """Returns the fields ``reports``, ``broken`` and ``shifts`` of the ``ScenarioResult``."""
         seen = self._witnessed()
         return len(seen.reports), invariants.broken(seen), list(invariants.mate_shifts(seen))

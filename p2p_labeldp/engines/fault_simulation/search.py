@@ -72,25 +72,25 @@ def only(drawn: Scenario, places: Iterable[int]) -> Scenario:
     Raises:
         ConfigurationError: An index is out of range.
     """
-    kept = sorted(set(places))
-    if kept and not 0 <= kept[0] <= kept[-1] < len(drawn.faults):
+    indices = sorted(set(places))
+    if indices and not 0 <= indices[0] <= indices[-1] < len(drawn.faults):
         raise ConfigurationError(
-            f"{kept} given; the scenario has {len(drawn.faults)} faults, counted from 0", field="--only"
+            f"{indices} given; the scenario has {len(drawn.faults)} faults, counted from 0", field="--only"
         )
-    return replace(drawn, faults=tuple(drawn.faults[i] for i in kept))
+    return replace(drawn, faults=tuple(drawn.faults[i] for i in indices))
 
 
 def shrink(drawn: Scenario) -> list[int]:
     """Returns the indices of a minimal subset of the scenario's faults that still violates an invariant."""
-    kept = list(range(len(drawn.faults)))
+    needed = list(range(len(drawn.faults)))
     shrunk = True
     while shrunk:
         shrunk = False
-        for place in list(kept):
-            fewer = [one for one in kept if one != place]
+        for candidate in list(needed):
+            fewer = [index for index in needed if index != candidate]
             if play(only(drawn, fewer)).broken:
-                kept, shrunk = fewer, True
-    return kept
+                needed, shrunk = fewer, True
+    return needed
 
 
 def search(

@@ -56,9 +56,9 @@ class SumScenarioRun(ScenarioRun):
         self._once: dict[str, set[AnyMessage]] = defaultdict(set)
         self._broken: list[str] = []
 
-    def _party(self, party: int, starts: int) -> PeerSetup:
+    def _peer_setup(self, party: int, starts: int) -> PeerSetup:
         """Returns the setup of a peer. It keeps its randomness after a restart, because its masks derive from it."""
-        return replace(super()._party(party, starts), coins=self.cast.specs[party].coins())
+        return replace(super()._peer_setup(party, starts), coins=self.cast.specs[party].coins())
 
     def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
         """Records the member lists that the learner sends, to check that no peer gets two versions of a list."""
@@ -77,7 +77,7 @@ class SumScenarioRun(ScenarioRun):
         if isinstance(reply, Report) and not any(isinstance(one, Summed) and one.peer == peer for one in self._events):
             self._broken.append(f"peer {peer} sent its vector before its label was spent")
 
-    def _judged(self) -> tuple[int, list[str], list[tuple[int, int]]]:
+    def _check_invariants(self) -> tuple[int, list[str], list[tuple[int, int]]]:
         learner = self._final_learner()
         assert isinstance(learner, SumCollector)
         return len(learner.reports), [*self._broken, *self._wrong_ends(learner), *self._wrong_sums(learner)], []
@@ -104,15 +104,15 @@ class SumScenarioRun(ScenarioRun):
                 yield f"group {group}: {len(summed)} members are summed, but the noise needs {parameters.group.minimum}"
             vectors = [
                 mechanism.vector(
-                    int(self.study.labels[one.ordinal]),
-                    row=counts.row_of(opened, one.features),
+                    int(self.study.labels[report.ordinal]),
+                    row=counts.row_of(opened, report.features),
                     length=parameters.length,
                     group=parameters.group,
-                    words=ShareWords(self.study.seed, first=one.ordinal),
+                    words=ShareWords(self.study.seed, first=report.ordinal),
                 )
-                for one in summed
+                for report in summed
             ]
-            for cluster, size in Counter(one.cluster for one in summed).items():
+            for cluster, size in Counter(report.cluster for report in summed).items():
                 ones = sum(int(vector[counts.clusters_of(opened, group).index(cluster)]) for vector in vectors)
                 if learner.counted[cluster].counts != (size - ones, ones):
                     yield f"cluster {cluster}: the counts are not those of the summed members"

@@ -40,23 +40,23 @@ def play(study: LocalRound, *, on_fact: OnFact = lambda _event: None) -> EngineR
     """
     began = time.monotonic()
     block = loopback_addresses.claim(len(study) + 1)
-    heard = conduct(
+    output = conduct(
         learner="engines.processes.learner",
         zygote="engines.processes.zygote",
         block=block,
         peers=len(study),
         order=lambda waited: _order(study, waited),
-        specs=lambda where: _specs(study, block, where),
+        specs=lambda learner: _specs(study, block, learner),
         packed=study.peers_per_process,
         on_fact=on_fact,
         prepare=lambda: expected_rosters(study),
     )
     return EngineResult(
-        facts=heard.facts,
-        collected=handed_over(heard.handed_over, Collected),
-        messages=heard.messages,
-        bytes=heard.bytes,
-        seconds={"start": heard.opened - began, **_phases(heard.facts)},
+        facts=output.facts,
+        collected=handed_over(output.handed_over, Collected),
+        messages=output.messages,
+        bytes=output.bytes,
+        seconds={"start": output.opened - began, **_phases(output.facts)},
     )
 
 
@@ -77,10 +77,10 @@ def _order(study: LocalRound, waited: float) -> tuple[bytes, float]:
 
 
 def _specs(study: LocalRound, block: loopback_addresses.Block, learner: Address) -> list[PeerSpec]:
-    drawn = draw_secrets(study)
-    ids = [Keys(coins_of(study.seed, i, secret).identity()).peer_id for i, secret in enumerate(drawn)]
+    secrets = draw_secrets(study)
+    ids = [Keys(coins_of(study.seed, i, secret).identity()).peer_id for i, secret in enumerate(secrets)]
     places = [block.address(i + 1) for i in range(len(study))]
-    return peer_specs(study, secrets=drawn, ids=ids, places=places, learner=learner)
+    return peer_specs(study, secrets=secrets, ids=ids, places=places, learner=learner)
 
 
 def _phases(events: list[Event]) -> dict[str, float]:

@@ -79,7 +79,7 @@ def _number(file: Path) -> int | None:
         text = file.read_text().split()[0]
     except (OSError, IndexError):
         return None
-    return None if text == "max" or not text.isdigit() or int(text) >= _V1_UNLIMITED else int(text)
+    return int(text) if text.isdigit() and int(text) < _V1_UNLIMITED else None
 
 
 def _available(root: Path) -> int | None:
@@ -137,13 +137,13 @@ def _groups(root: Path, controller: str) -> Iterator[Path]:
 
 
 def _memory_of_groups(root: Path) -> list[tuple[int, str]]:
-    found = []
+    available = []
     for group in dict.fromkeys(_groups(root, "memory")):
         for limit, used in _MEMORY_FILES:
             if (most := _number(group / limit)) is not None:
-                kept = (_number(group / used) or 0) - _reclaimable(group)
-                found.append((max(most - kept, 0), str(group / limit)))
-    return found
+                in_use = (_number(group / used) or 0) - _reclaimable(group)
+                available.append((max(most - in_use, 0), str(group / limit)))
+    return available
 
 
 def _reclaimable(group: Path) -> int:
@@ -170,9 +170,9 @@ def _cores(root: Path) -> float:
         try:
             quota, period = (group / "cpu.max").read_text().split()[:2]
         except (OSError, ValueError):
-            given, of = _number(group / "cpu.cfs_quota_us"), _number(group / "cpu.cfs_period_us")
-            if given and of:  # -1 means no quota, and ``_number`` returns None for it
-                cores = min(cores, given / of)
+            quota_us, period_us = _number(group / "cpu.cfs_quota_us"), _number(group / "cpu.cfs_period_us")
+            if quota_us and period_us:  # -1 means no quota, and ``_number`` returns None for it
+                cores = min(cores, quota_us / period_us)
         else:
             if quota != "max":
                 cores = min(cores, int(quota) / int(period))

@@ -57,7 +57,7 @@ async def _learner(terms: RoundParameters, host: str, port: int) -> None:
         return terms
 
     keys = Keys(randomness.secure().identity())
-    setup = LearnerSetup(keys=keys, host=host, port=port, sink=_say, announce=print_address, bind=EVERYWHERE)
+    setup = LearnerSetup(keys=keys, host=host, port=port, sink=_print_event, announce=print_address, bind=EVERYWHERE)
     await run_learner(when_signalled, setup, stopped)
 
 
@@ -65,10 +65,10 @@ async def _peer(spec: PeerSpec) -> None:
     keys = Keys(spec.coins().identity())
     stopped = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
-    await run_peers([of_study(spec, keys, bind=EVERYWHERE)], _say, stopped=stopped)
+    await run_peers([of_study(spec, keys, bind=EVERYWHERE)], _print_event, stopped=stopped)
 
 
-def _say(event: Event) -> None:
+def _print_event(event: Event) -> None:
     write_output(events.encode(event) + b"\n")
 
 

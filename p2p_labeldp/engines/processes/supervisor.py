@@ -7,6 +7,7 @@ too.
 
 from __future__ import annotations
 
+import fcntl
 import os
 import signal
 import socket
@@ -83,35 +84,36 @@ def conduct(
     """
     parent_death.raise_descriptor_limit()
     read_fd, write_fd = os.pipe()
-    _widen(write_fd)
+    with suppress(AttributeError, OSError):  # a smaller pipe buffer is only slower
+        fcntl.fcntl(write_fd, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
     processes: list[subprocess.Popen[bytes]] = []
     try:
         with os.fdopen(read_fd, "rb") as incoming, ExitStack() as unused:
             host, port = block.address(0)
-            learning = _start(learner, write_fd, processes, host, str(port), talks=True)
-            assert learning.stdin is not None
-            assert learning.stdout is not None
+            learner_process = _start(learner, write_fd, processes, host, str(port), piped=True)
+            assert learner_process.stdin is not None
+            assert learner_process.stdout is not None
             batches, zygotes_end = socket.socketpair()
             waiting_fd, opened_fd = os.pipe()  # closed when the round opens, so that peers need not ask repeatedly
             opened = unused.enter_context(os.fdopen(opened_fd, "wb"))
             unused.enter_context(batches)
             with zygotes_end, os.fdopen(waiting_fd):
                 fds = zygotes_end.fileno(), waiting_fd
-                forking = _start(zygote, write_fd, processes, *map(str, fds), more_fds=fds)
+                zygote_process = _start(zygote, write_fd, processes, *map(str, fds), more_fds=fds)
             os.close(write_fd)
             write_fd = -1
-            where = _announced(learning.stdout)
+            address = _read_address(learner_process.stdout)
             unused.pop_all()  # from here on, ``Opening`` and ``_feed`` close them
             opening = Opening(
                 peers=peers,
-                learner=learning.stdin,
+                learner=learner_process.stdin,
                 order=order,
-                give_up=forking.kill,
+                give_up=zygote_process.kill,
                 opened=opened,
             )
-            threading.Thread(target=_feed, args=(batches, prepare, specs, where, packed), daemon=True).start()
-            threading.Thread(target=_stop_after, args=(forking, learning), daemon=True).start()
-            handed_over = _Reader(learning.stdout, then=opening.without_learner)
+            threading.Thread(target=_feed, args=(batches, prepare, specs, address, packed), daemon=True).start()
+            threading.Thread(target=_stop_after, args=(zygote_process, learner_process), daemon=True).start()
+            learner_output = _Reader(learner_process.stdout, then=opening.without_learner)
             events: list[Event] = []
             running = peers
             for event in told(incoming):  # ends when all processes that can write to the pipe have ended
@@ -121,9 +123,9 @@ def conduct(
                 if isinstance(event, Ended):
                     running -= 1
                     if running == 0:  # until now, finished peers had to answer the others
-                        os.killpg(forking.pid, signal.SIGTERM)
+                        os.killpg(zygote_process.pid, signal.SIGTERM)
             opening.cancel()
-            data = handed_over.data()
+            data = learner_output.data()
     finally:
         if write_fd >= 0:
             os.close(write_fd)
@@ -164,13 +166,13 @@ def _start(
     processes: list[subprocess.Popen[bytes]],
     *arguments: str,
     more_fds: tuple[int, ...] = (),
-    talks: bool = False,
+    piped: bool = False,
 ) -> subprocess.Popen[bytes]:
-    """Starts a module of the package as a process. With ``talks``, its standard input and output are pipes."""
+    """Starts a module of the package as a process. With ``piped``, its standard input and output are pipes."""
     process = subprocess.Popen(  # noqa: S603  our own interpreter and module
         [sys.executable, "-m", f"p2p_labeldp.{module}", str(os.getpid()), str(facts_fd), *arguments],
-        stdin=subprocess.PIPE if talks else subprocess.DEVNULL,
-        stdout=subprocess.PIPE if talks else subprocess.DEVNULL,
+        stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
+        stdout=subprocess.PIPE if piped else subprocess.DEVNULL,
         pass_fds=(facts_fd, *more_fds),
         start_new_session=True,  # only the launcher handles Ctrl-C
         env={**os.environ, "OMP_NUM_THREADS": "1", "OPENBLAS_NUM_THREADS": "1"},
@@ -179,17 +181,7 @@ def _start(
     return process
 
 
-def _widen(fd: int) -> None:
-    """Gives a pipe a larger buffer, where that is possible."""
-    try:
-        import fcntl
-
-        fcntl.fcntl(fd, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
-    except (ImportError, AttributeError, OSError):  # a narrower pipe is slower, not wrong
-        pass
-
-
-def _announced(stdout: IO[bytes]) -> Address:
+def _read_address(stdout: IO[bytes]) -> Address:
     """Reads the learner's address, which is the first line that it writes."""
     line = stdout.readline().decode().strip()
     if not line:

@@ -37,7 +37,6 @@ from p2p_labeldp.engines.processes.expected_rosters import ExpectedRosters
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.network.http import HttpClient, HttpServer
-from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -186,10 +185,6 @@ def _run_batch(data: bytes, sink: Sink) -> None:
     event_loop.run(_run(specs, sink))
 
 
-def _party(spec: PeerSpec) -> PeerSetup:
-    return of_study(spec, Keys(spec.coins().identity()))
-
-
 async def _run(specs: list[PeerSpec], sink: Sink) -> None:
     stopped = asyncio.Event()
     loop, opened, opened_fd = asyncio.get_running_loop(), asyncio.Event(), int(sys.argv[4])
@@ -200,7 +195,8 @@ async def _run(specs: list[PeerSpec], sink: Sink) -> None:
         opened.set()
 
     loop.add_reader(opened_fd, open_round)
-    await run_peers([_party(spec) for spec in specs], sink, stopped=stopped, opened=opened)
+    setups = [of_study(spec, Keys(spec.coins().identity())) for spec in specs]
+    await run_peers(setups, sink, stopped=stopped, opened=opened)
 
 
 if __name__ == "__main__":

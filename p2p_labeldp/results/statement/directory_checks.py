@@ -81,15 +81,16 @@ def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
     yield _secrecy(statement, kept.facts)
 
 
-def _configuration(statement: Statement, kept: bytes) -> Check:
+def _configuration(statement: Statement, saved: bytes) -> Check:
     name = "config.json"
-    if hashlib.sha256(kept).hexdigest() != statement.config_hash:
+    if hashlib.sha256(saved).hexdigest() != statement.config_hash:
         return failed(name, "differs from the configuration of the statement")
     try:
-        config: Any = json.loads(kept)
+        config: Any = json.loads(saved)
         stated = {"mechanism": written(statement.mechanism), "policy": written(statement.policy)}
         differing = [section for section, values in stated.items() if config[section] != values]
-        differing += ["exchange"] * (config["exchange"]["kind"] != statement.exchange)
+        if config["exchange"]["kind"] != statement.exchange:
+            differing.append("exchange")
     except (ValueError, TypeError, KeyError, RecursionError) as exc:
         return failed(name, f"is not a configuration: {exc}")
     if differing:
@@ -102,14 +103,14 @@ def _result(statement: Statement, result: Result) -> Check:
     fields = ("peers", "outcomes", "views", "config_hash", "seed", "versions", "complete")
     differing = [field for field in fields if getattr(result, field) != getattr(statement, field)]
     shared = ("id", "size", "flip_probability", "epsilon", "delta", "local_epsilon")
-    ours, theirs = (
+    stated, saved = (
         [[getattr(cluster, field) for field in shared] for cluster in clusters]
         for clusters in (statement.clusters, result.groups if statement.has_groups else result.clusters)
     )
-    if ours != theirs:
+    if stated != saved:
         differing.append("clusters")
-    counted = "population" if result.messages is None else "virtual" if result.bytes is None else "processes"
-    if counted != statement.engine and not (counted == "processes" and statement.engine is Engine.DEPLOYMENT):
+    engine = "population" if result.messages is None else "virtual" if result.bytes is None else "processes"
+    if engine != statement.engine and not (engine == "processes" and statement.engine is Engine.DEPLOYMENT):
         differing.append("engine")
     if differing:
         return failed(name, f"{', '.join(differing)} not as stated")
@@ -122,9 +123,7 @@ def _rosters(statement: Statement, summary: Happened) -> Check:
         if summary.signed or summary.listed:
             return failed(name, "the events have rosters, but the population engine has none")
         return unchecked(name, "the population engine has no rosters to compare with")
-    if set(summary.signed) != {cluster.id for cluster in statement.clusters} or set(summary.listed) != set(
-        summary.signed
-    ):
+    if not set(summary.signed) == set(summary.listed) == {cluster.id for cluster in statement.clusters}:
         return failed(name, "the events have rosters of other clusters than stated")
     for cluster in statement.clusters:
         event, members = summary.signed[cluster.id], summary.listed[cluster.id]
@@ -133,9 +132,8 @@ def _rosters(statement: Statement, summary: Happened) -> Check:
             return failed(name, f"cluster {cluster.id}: the roster in the events is not the stated one")
         if len(members) != cluster.size or len(set(members)) != cluster.size:
             return failed(name, f"cluster {cluster.id}: the events list {len(set(members))} of {cluster.size} members")
-    if len({member for members in summary.listed.values() for member in members}) != sum(
-        map(len, summary.listed.values())
-    ):
+    listed = [member for members in summary.listed.values() for member in members]
+    if len(set(listed)) != len(listed):
         return failed(name, "a peer is listed in two clusters")
     return passed(name, f"the events have the same numbers for {number_of(len(summary.signed), 'roster')}")
 
@@ -170,19 +168,15 @@ def _outcomes(statement: Statement, summary: Happened) -> Check:
     else:
         expected = summary.outcomes.copy()
         expected[Outcome.FAILED.value] += statement.peers - sum(summary.outcomes.values())
-    if (
-        stated != {outcome: count for outcome, count in expected.items() if count}
-        or sum(stated.values()) != statement.peers
-    ):
+    occurred = {outcome: count for outcome, count in expected.items() if count}
+    if stated != occurred or sum(stated.values()) != statement.peers:
         return failed(name, "are not those of the events")
     return passed(name, ", ".join(f"{count} {outcome}" for outcome, count in stated.items()) or "no peer took part")
 
 
 def _noisy(kept: Kept) -> Check:
-    expected = [
-        kept.facts.accepted[peer] for peer in sorted(kept.facts.accepted, key=lambda peer: (str(type(peer)), peer))
-    ]
-    if expected != kept.reports:
+    peers = sorted(kept.facts.accepted, key=lambda peer: (str(type(peer)), peer))
+    if [kept.facts.accepted[peer] for peer in peers] != kept.reports:
         return failed("noisy.csv", "has other clusters or labels than the events")
     return passed("noisy.csv", "has the clusters and labels of the events; features cannot be checked")
 

@@ -97,7 +97,7 @@ def checks(statement: Statement, evidence: Evidence | None, happened: Happened) 
     try:
         yield passed("receipts", _check_receipts(statement, evidence, found, happened))
     except (Refused, ProtocolError) as exc:
-        yield failed("receipts", str(exc.args[0]) if isinstance(exc, Refused) else cause(exc))
+        yield failed("receipts", cause(exc))
 
 
 def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
@@ -138,20 +138,9 @@ def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManife
         except ProtocolError as exc:
             raise Refused(f"cluster {cluster.id}: {cause(exc)}", "rosters") from exc
         parameters = roster.roster
-        signed = (
-            len(roster.members),
-            parameters.flip_probability,
-            parameters.delta,
-            parameters.holding_minimum,
-            roster.digest.hex(),
-        )
-        if signed != (
-            cluster.size,
-            statement.signed_flip(cluster),
-            cluster.delta,
-            cluster.holding_minimum,
-            cluster.roster,
-        ):
+        signed = len(roster.members), parameters.flip_probability, parameters.delta, parameters.holding_minimum
+        stated = cluster.size, statement.signed_flip(cluster), cluster.delta, cluster.holding_minimum
+        if signed != stated or roster.digest.hex() != cluster.roster:
             raise Refused(f"cluster {cluster.id}: the signed roster is not the stated one", "rosters")
         found[cluster.id] = roster
     return found
@@ -211,9 +200,7 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     name = "own receipt"
     try:
         cluster = _own_cluster(statement, own)
-    except Refused as exc:
-        return failed(name, str(exc))
-    except ProtocolError as exc:
+    except (Refused, ProtocolError) as exc:
         return failed(name, cause(exc))
     proviso = ", if the cluster was as large as stated" if alone else ""
     local, learner = f"{cluster.local_epsilon:.6g}", f"{cluster.epsilon:.6g} at {cluster.delta:.3g}"

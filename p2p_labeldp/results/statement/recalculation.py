@@ -39,8 +39,8 @@ def checks(statement: Statement) -> Iterator[Check]:
         yield failed("terms", str(exc))
         return
     yield passed("terms", _terms(statement))
-    peer_made = statement.mechanism.kind == central_mechanisms.RESAMPLING
-    if peer_made:
+    resampled = statement.mechanism.kind == central_mechanisms.RESAMPLING
+    if resampled:
         yield _deltas(statement)
         yield _holding_minima(statement, config)
         yield _flips(statement, config)
@@ -51,22 +51,18 @@ def checks(statement: Statement) -> Iterator[Check]:
     except (LabelDPError, ValueError, ArithmeticError) as exc:
         yield failed("epsilons", f"cannot be calculated from the stated values: {exc}")
         return
-    yield _epsilons(statement, clusters, config, sized=peer_made or statement.has_groups)
+    yield _epsilons(statement, clusters, config, sized=resampled or statement.has_groups)
     yield _views(statement, views)
 
 
 def _terms(statement: Statement) -> str:
-    mechanism = statement.mechanism
+    mechanism, version = statement.mechanism, statement.versions.get("p2p_labeldp", "unknown")
     asked = "no target"
     if mechanism.flip_probability is not None:
         asked = f"flip probability {mechanism.flip_probability:g}"
     elif mechanism.target_epsilon is not None:
         asked = f"target epsilon {mechanism.target_epsilon:g}"
-    return f"{mechanism.kind}, {statement.num_classes} classes, {asked}, by version {_version(statement)}"
-
-
-def _version(statement: Statement) -> str:
-    return statement.versions.get("p2p_labeldp", "unknown")
+    return f"{mechanism.kind}, {statement.num_classes} classes, {asked}, by version {version}"
 
 
 def _check_ranges(statement: Statement) -> None:
@@ -148,9 +144,9 @@ def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
 def _epsilons(statement: Statement, clusters: list[ClusterResult], config: Config, *, sized: bool) -> Check:
     for stated, found in zip(statement.clusters, clusters, strict=True):
         for name in ("flip_probability", "delta", "epsilon", "local_epsilon"):
-            ours, theirs = getattr(found, name), getattr(stated, name)
-            if not _same(theirs, ours):
-                text = f"cluster {stated.id}: {name} {_number(theirs)} stated, {_number(ours)} calculated"
+            calculated, claimed = getattr(found, name), getattr(stated, name)
+            if not _same(claimed, calculated):
+                text = f"cluster {stated.id}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("epsilons", text)
         if stated.id != found.id or (not sized and stated.holding_minimum is not None):
             return failed("epsilons", f"cluster {stated.id}: its values do not fit the mechanism")
@@ -169,11 +165,11 @@ def _views(statement: Statement, views: list[ViewResult]) -> Check:
         if stated is None or found is None or stated.view != found.view:
             return failed("views", f"calculated for {', '.join(view.view for view in views)}, but others are stated")
         for name in ("epsilon", "delta", "method"):
-            ours, theirs = getattr(found, name), getattr(stated, name)
-            if name == "epsilon" and ours <= theirs <= EARLIER * ours:
+            calculated, claimed = getattr(found, name), getattr(stated, name)
+            if name == "epsilon" and calculated <= claimed <= EARLIER * calculated:
                 continue
-            if theirs != ours and (name == "method" or not _same(theirs, ours)):
-                text = f"{stated.view}: {name} {_number(theirs)} stated, {_number(ours)} calculated"
+            if claimed != calculated and (name == "method" or not _same(claimed, calculated)):
+                text = f"{stated.view}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("views", text)
     texts = (f"{view.view} {_number(view.epsilon)} at {_number(view.delta)}" for view in ordered(views))
     return passed("views", "; ".join(texts))

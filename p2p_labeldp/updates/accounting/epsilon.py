@@ -155,17 +155,17 @@ def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accou
             f"noise multiplier {z:g} given; accountant 'pld' needs at least {LEAST_PLD_NOISE:g}; use 'rdp'",
             field="sigma",
         )
-    of = {}
+    epsilons = {}
     if wanted != "pld":
-        of["rdp"] = sampled.rdp_epsilon(delta)
+        epsilons["rdp"] = sampled.rdp_epsilon(delta)
     if wanted != "rdp" and z >= LEAST_PLD_NOISE:
-        of["pld"] = sampled.pld_epsilon(delta, relation="add_or_remove")
-        if wanted == "tighter" and of["pld"] == math.inf:
-            del of["pld"]  # too many rounds for this accountant at this delta
-    return of
+        epsilons["pld"] = sampled.pld_epsilon(delta, relation="add_or_remove")
+        if wanted == "tighter" and epsilons["pld"] == math.inf:
+            del epsilons["pld"]  # too many rounds for this accountant at this delta
+    return epsilons
 
 
-_NOTHING = Guarantee(view="models", epsilon=math.inf, delta=0.0, method="no noise, no central guarantee")
+_NO_GUARANTEE = Guarantee(view="models", epsilon=math.inf, delta=0.0, method="no noise, no central guarantee")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -203,7 +203,7 @@ def side_by_side(rounds: Rounds, *, epsilon: float, delta: float, sigma: float |
     honest = rounds.guarantee(sigma=needed, delta=delta)
     if sigma is None:
         return SideBySide(honest_sigma=needed, honest=honest, sigma=needed, stated=honest)
-    stated = rounds.guarantee(sigma=sigma, delta=delta) if sigma != 0 else _NOTHING
+    stated = rounds.guarantee(sigma=sigma, delta=delta) if sigma != 0 else _NO_GUARANTEE
     return SideBySide(honest_sigma=needed, honest=honest, sigma=sigma, stated=stated)
 
 
@@ -307,8 +307,8 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
     low = magnitude.lower_index(r)
     ends = magnitude.end_points(np.array([low[0], low[0] + 1]))
     up = float((r[0] - ends[0]) / (ends[1] - ends[0]))
-    kept = (1.0 - up) * exceeds[low[0]] + up * exceeds[low[0] + 1]
-    return float(keep * kept + redraw * share)
+    clipped_if_kept = (1.0 - up) * exceeds[low[0]] + up * exceeds[low[0] + 1]
+    return float(keep * clipped_if_kept + redraw * share)
 
 
 def safe_projection(mechanism: Separated) -> float:

@@ -65,13 +65,12 @@ class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
 
     def manifest(self, *, run_key: bytes, opened: float, nonce: bytes | None = None) -> FederationManifest:
         """Returns the manifest of a run that opens now."""
-        own = {name: getattr(self, name) for name in self.__struct_fields__}
         return FederationManifest(
             dimension=self.built().dimension,
             run_key=run_key,
             opened=opened,
             nonce=os.urandom(16) if nonce is None else nonce,
-            **own,
+            **msgspec.structs.asdict(self),
         )
 
 

@@ -51,12 +51,12 @@ def play(study: UpdateStudy) -> Trained:
 
     for number in range(manifest.rounds):
         words = randomness.bulk_sampling_words(seed, 0, len(study), number)
-        inside = np.flatnonzero(sampled(words, manifest) & (counts < most)).tolist()
+        cohort = np.flatnonzero(sampled(words, manifest) & (counts < most)).tolist()
         noise = Replay(seed, 0).noise_generator(round_id=b"", number=number, reports=b"")
-        released = average.release((report(i, number) for i in inside), noise)
+        released = average.release((report(i, number) for i in cohort), noise)
         parameters = manifest.step(parameters, released)
-        counts[inside] += 1
-        cohorts.append(len(inside))
+        counts[cohort] += 1
+        cohorts.append(len(cohort))
     return Trained(
         model=TrainedModel(
             parameters=tuple(parameters.tolist()),

@@ -79,7 +79,8 @@ def euclidean(update: Update, dimension: int) -> Measured:
         squares = dot(values, values)
     if _SAFE_LOW < squares < _SAFE_HIGH:
         return Measured(values=values, norm=math.sqrt(squares), exponent=0)
-    values, exponent = _scaled(values)
+    _, exponent = math.frexp(_peak(values))
+    values = np.ldexp(values.astype(np.float64), -exponent)
     return Measured(values=values, norm=math.sqrt(dot(values, values)), exponent=exponent)
 
 
@@ -136,11 +137,6 @@ def dot(left: Floats, right: Floats) -> float:
         window = slice(start, start + CHUNK)
         total += float(np.dot(left[window].astype(np.float64), right[window].astype(np.float64)))
     return total
-
-
-def _scaled(values: Floats) -> tuple[npt.NDArray[np.float64], int]:
-    _, exponent = math.frexp(_peak(values))
-    return np.ldexp(values.astype(np.float64), -exponent), exponent
 
 
 def _peak(values: Floats) -> float:

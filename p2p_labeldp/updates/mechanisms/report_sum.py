@@ -78,7 +78,7 @@ class ReportSum:
         if self.mode not in ("exact", "moments", "clipped"):
             raise ConfigurationError(f"{self.mode!r} given; exact, moments and clipped are possible", field="mode")
         if self.mode == "moments":
-            self._spreads()
+            self._variances()
 
     def of(self, updates: Iterable[Floats], rng: np.random.Generator) -> Summed:
         """Returns the simulated sum of the reports for ``updates``, each of shape (d,), added in their order.
@@ -89,7 +89,7 @@ class ReportSum:
         total = np.zeros(self.mechanism.dimension)
         reports = refused = 0
         variance = 0.0
-        directed, uniform = self._spreads() if self.mode == "moments" else (0.0, 0.0)
+        directed, uniform = self._variances() if self.mode == "moments" else (0.0, 0.0)
         most = self.projection * self.mechanism.direction.m
         for update in updates:
             reports += 1
@@ -119,7 +119,7 @@ class ReportSum:
         report = self.mechanism.direction.release(measured, self._magnitude(measured, rng), rng)
         return clip(report, self.projection, report.size)
 
-    def _spreads(self) -> tuple[float, float]:
+    def _variances(self) -> tuple[float, float]:
         """Returns the variance per coordinate of a privatised direction: for a non-zero update, and for zeros."""
         direction = self.mechanism.direction
         if not isinstance(direction, PrivUnit2):

@@ -25,7 +25,7 @@ TAIL = 0.613
 On either side, at least half of the proposals are then accepted.
 """
 
-_ROWS_AT_ONCE = 1 << 20
+_BLOCK_ENTRIES = 1 << 20
 """Entries of a block of rows, 8 MB."""
 
 
@@ -123,19 +123,19 @@ def place_rows(units: Vector, along: Vector, across: Vector | None, scale: float
     """Does the same as ``place`` for many unit rows, shape (n, d). A row of zeros gets a uniform direction."""
     out = np.empty_like(units)
     count, dimension = units.shape
-    rows = max(1, _ROWS_AT_ONCE // dimension)
+    rows = max(1, _BLOCK_ENTRIES // dimension)
     for start in range(0, count, rows):
         block = slice(start, start + rows)
         u, t = units[block], along[block]
         x = rng.standard_normal(u.shape)
-        lost = ~u.any(axis=1)
+        zero = ~u.any(axis=1)
         if across is not None:
             s = across[block]
         elif dimension > 1:
             s = np.sqrt(rng.chisquare(dimension - 1, len(u)))
         else:
             s = np.zeros(len(u))
-        s, t = np.where(lost, np.hypot(s, t), s), np.where(lost, 0.0, t)
+        s, t = np.where(zero, np.hypot(s, t), s), np.where(zero, 0.0, t)
         if dimension > 1:
             for _ in range(2):  # the second pass removes rounding errors along u
                 x -= np.einsum("ij,ij->i", x, u)[:, None] * u

@@ -77,8 +77,8 @@ class LogisticRegression:
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
         """Returns the gradient of the mean loss: the mean of (probability of class 1 - label) (x, 1) over rows x."""
         with np.errstate(over="ignore", invalid="ignore"):  # the caller refuses the result before clipping
-            gaps = _sigmoid(features @ parameters[:-1] + parameters[-1]) - labels
-            return np.append(gaps @ features, gaps.sum()) / len(labels)
+            residuals = _sigmoid(features @ parameters[:-1] + parameters[-1]) - labels
+            return np.append(residuals @ features, residuals.sum()) / len(labels)
 
     def predict(self, parameters: Vector, features: Features) -> npt.NDArray[np.int64]:
         """Returns class 1 for rows with a positive logit, otherwise class 0."""
@@ -114,10 +114,10 @@ class MultinomialRegression:
         """Returns the mean of (class probabilities - one-hot label) (x, 1)^T over rows x, flattened class by class."""
         with np.errstate(over="ignore", invalid="ignore"):
             logits = self._logits(parameters, features)
-            gaps = np.exp(logits - logits.max(axis=1, keepdims=True))
-            gaps /= gaps.sum(axis=1, keepdims=True)
-            gaps[np.arange(len(labels)), labels] -= 1.0
-            weights = np.concatenate([gaps.T @ features, gaps.sum(axis=0)[:, None]], axis=1)
+            residuals = np.exp(logits - logits.max(axis=1, keepdims=True))
+            residuals /= residuals.sum(axis=1, keepdims=True)
+            residuals[np.arange(len(labels)), labels] -= 1.0
+            weights = np.concatenate([residuals.T @ features, residuals.sum(axis=0)[:, None]], axis=1)
             return np.asarray(weights.ravel() / len(labels))
 
     def predict(self, parameters: Vector, features: Features) -> npt.NDArray[np.int64]:

@@ -287,22 +287,22 @@ class Aggregator(StateMachine):
         self._average_round(now)
 
     def _average_round(self, now: float) -> None:
-        inside = sorted(
+        cohort = sorted(
             ((ordinal, sender, update) for sender, (ordinal, update) in self._answers.items() if update is not None),
-            key=lambda one: one[:2],  # without noise the sum depends on the order
+            key=lambda entry: entry[:2],  # without noise the sum depends on the order
         )
-        total = self._average.total(update for _, _, update in inside)
+        total = self._average.total(update for _, _, update in cohort)
         noise = self._randomness.noise_generator(
             round_id=self._round_id, number=self.number, reports=hashlib.sha256(total.tobytes()).digest()
         )
         average = self._average.add_noise(total, noise)
         self.parameters = self.opened.manifest.step(self.parameters, average)
-        self.cohorts = (*self.cohorts, len(inside))
-        over = Averaged(peer=self.name, at=now, round=self.number, answers=len(self._answers))
+        self.cohorts = (*self.cohorts, len(cohort))
+        averaged = Averaged(peer=self.name, at=now, round=self.number, answers=len(self._answers))
         self.number += 1
         self._open(now)
         self._save_checkpoint(now)
-        self.observe(over)
+        self.observe(averaged)
         if self.complete:
             self._go("last round over")
             self._serve(now)

@@ -162,11 +162,6 @@ class Contributor(StateMachine):
     # -- polling ---------------------------------------------------------------------------------------------------
 
     def _go(self, event: str) -> None:
-        """Moves to the state that ``TRANSITIONS`` gives for ``event``.
-
-        Raises:
-            LocalProtocolError: The transition is illegal; nothing has changed.
-        """
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
     def _end(self, outcome: Outcome, reason: Reason | None, now: float) -> None:
@@ -245,7 +240,7 @@ class Contributor(StateMachine):
             return None
         epsilon = self.opened.mechanism.epsilon
         word = self._randomness.sampling_word(round_id=current.round_id, number=current.number)
-        counts = self.opened.manifest.takes_part(word) and self.ledger.affords(self._data_id, epsilon)
+        takes_part = self.opened.manifest.takes_part(word) and self.ledger.affords(self._data_id, epsilon)
         privatised = self._privatised(current, now)  # always: the duration must not show whether the peer takes part
         entry = ContributedAs(
             peer=self.name,
@@ -254,9 +249,9 @@ class Contributor(StateMachine):
             run_id=run_id,
             round_id=current.round_id,
             data_id=self._data_id,
-            epsilon=epsilon if counts else 0.0,
+            epsilon=epsilon if takes_part else 0.0,
             box=seal_contribution(
-                privatised if counts else None,
+                privatised if takes_part else None,
                 ordinal=self._ordinal,
                 dimension=self.opened.manifest.dimension,
                 run_key=self.opened.manifest.run_key,
