@@ -173,7 +173,7 @@ def _resampling_record(
 
 
 def _check_affordable(options: dict[str, Any]) -> None:
-    """Refuses numbers that would take too much time or memory."""
+    """Refuses a cluster size or number of reports whose accounting would take too much time or memory."""
     from p2p_labeldp.accounting.ranges import check_count
 
     size = options["cluster_size"]
@@ -219,7 +219,7 @@ def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[i
 
 
 def _profile(options: dict[str, Any], epsilons: list[float]) -> list[tuple[float, float]]:
-    """Returns pairs of epsilon and delta against the learner."""
+    """Returns the privacy profile against the learner: a pair (epsilon, delta) for each of ``epsilons``."""
     if not epsilons:
         return []
     from p2p_labeldp.accounting import cluster as resampling

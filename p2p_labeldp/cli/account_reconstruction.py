@@ -110,7 +110,7 @@ def _bound(log_prior: float, epsilon: float | None, success: float | None, parti
 
 
 def _whole(options: dict[str, Any]) -> bool:
-    """Returns whether the options are given. Raises ConfigurationError if only some of them are."""
+    """Returns whether a group of options that belong together is given. Raises an error if only some are given."""
     missing = [name for name, value in options.items() if value is None]
     if 0 < len(missing) < len(options):
         given = next(name for name in options if name not in missing)

@@ -4,7 +4,7 @@
     0             the result is on stdout
     1             a check found a fault (`verify`, `doctor`, ...), or something failed that the user did not cause
     2             wrong usage or input; nothing was started
-    3, 4, 5, 143  a study ended without a report; `sites.endings` has these
+    3, 4, 5, 143  a study ended without a report; see `sites.endings`
     130           interrupted
 
 Every error is one line on stderr.
@@ -63,7 +63,7 @@ def _options(
 
 
 def _application(usable: Container[str]) -> typer.Typer:
-    """Builds the typer application. Only the commands in ``usable`` can run, since setting up all takes 0.1 s."""
+    """Builds the typer application. Sets up only the commands in ``usable``, because all would take 0.1 s."""
     program = typer.Typer(
         name=NAME,
         help=HELP,
@@ -94,7 +94,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     Args:
         arguments: Command and options. Default: those of the process.
     """
-    if arguments is None:  # the process ends after this command, and need not search its libraries for garbage then
+    if arguments is None:  # the process ends after this command, so skip the garbage collection at exit
         atexit.register(gc.freeze)
     words = sys.argv[1:] if arguments is None else list(arguments)
     try:
@@ -120,7 +120,7 @@ def _usage(error: Exception) -> str:
 
 
 def _message(error: Any) -> str:
-    """Returns the text of a usage error. Adds the given value if it is not a number: typer leaves it out."""
+    """Returns the text of a usage error. If a number could not be parsed, adds the input, which typer omits."""
     message: str = error.format_message()
     errors = getattr(error.__cause__, "errors", None)  # newer releases of typer read numbers with pydantic
     cause = errors()[0] if callable(errors) else {}

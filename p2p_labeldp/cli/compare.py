@@ -1,4 +1,4 @@
-"""``compare``: accuracy and trust of several mechanisms on the same data, at the same epsilon."""
+"""``compare``: accuracy and trust assumptions of several mechanisms on the same data, at the same epsilon."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def command(
             chosen, found = table_notes.chosen_clusters(chosen, seed=about.seed, fixed=about.fixed, say=not quiet)
             if not quiet and not about.fixed:
                 typer.echo(f"note: {table_notes.sentence(found, noise=True)}", err=True)
-        with progress.long_step("comparing the mechanisms", say=not quiet):  # the last one runs after all trials
+        with progress.long_step("comparing the mechanisms", say=not quiet):  # DP-SGD runs after all trials
             done = comparing.compare(chosen, seed=about.seed, trials=trials, data_directory=data_dir, on_trial=say)
     record = comparing.plain(done)
     answers.answer(record, *(() if as_json else comparison_table.compared(record, title=about.title)), as_json=as_json)

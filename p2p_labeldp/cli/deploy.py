@@ -161,7 +161,7 @@ def k8s(
 
 
 def _counted(shards: int | None) -> AbstractContextManager[None]:
-    """Makes errors about ``--shards`` say that its value came from ``--peers``, if ``--shards`` was not given."""
+    """Makes errors about ``--shards`` also name ``--peers`` when the number of shards defaults to that of peers."""
     return renaming_field({} if shards is not None else {"--shards": "--shards (not given, so --peers)"})
 
 

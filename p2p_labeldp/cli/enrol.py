@@ -1,4 +1,4 @@
-"""``enrol``: signs a peer's enrolment, which rounds can require."""
+"""``enrol``: signs an enrolment, which permits one peer to join rounds with restricted admission."""
 
 from __future__ import annotations
 

@@ -131,7 +131,7 @@ def _round(event: Averaged, rounds: int) -> str:
 
 
 def told(done: FederatedResult, *, title: str) -> list[str]:
-    """Returns the result as lines of text: the model, then the three guarantees. Upper bounds are rounded up."""
+    """Formats a training result as lines: accuracy, and the central, local and reconstruction bounds, rounded up."""
     from p2p_labeldp.reports.rounding import digits_up, places_up
     from p2p_labeldp.reports.terminal.answers import small
 

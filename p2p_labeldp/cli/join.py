@@ -116,7 +116,7 @@ def command(
 
 
 def _check_code(given: str | None, invited: Invitation) -> None:
-    """Raises unless the user enters the invitation's code. Never shows the code: it must come from the office."""
+    """Checks that the user knows the invitation's code. Never prints it: the user must get it from the organiser."""
     from p2p_labeldp.sites import codes
 
     if given is None:

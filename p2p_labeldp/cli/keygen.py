@@ -36,7 +36,7 @@ def command(
 
     secret = secure()
     new_file.write(file, secret.to_hex().encode() + b"\n", mode=0o600, field="FILE")
-    for path in (Path(file), Path(file).parent):  # an id must not outlast its key in a power failure
+    for path in (Path(file), Path(file).parent):  # the key must be on disk before its id is printed and used
         durable_files.sync(path)
     peer_id = keys_of(file)[1]
     typer.echo(json.dumps({"id": peer_id, "file": file}) if as_json else peer_id)

@@ -1,4 +1,4 @@
-"""``learner``: runs the learner of a round with peers that others run."""
+"""``learner``: runs the learner of a round whose peers are started separately, by their owners."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def command(
     tls_authority: TlsAuthority = None,
     log_json: LogJson = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
-    context: typer.Context = None,  # type: ignore[assignment]  # typer gives it; programs need not
+    context: typer.Context = None,  # type: ignore[assignment]  # typer passes it; other callers need not
 ) -> None:
     """Runs ``p2p-labeldp learner``, which ``HELP`` describes."""
     if configuration.endswith(study.SUFFIX):

@@ -130,7 +130,7 @@ def lines(file: str, found: Look, continued: str | None) -> list[str]:
 
 
 def next_step(file: str, found: Look, continued: str | None) -> tuple[str, str]:
-    """Returns a sentence on the next step, and its command if there is one."""
+    """Returns a sentence that tells the user what to do next, and the command for it (empty if there is none)."""
     from p2p_labeldp.data.user_tables.findings import quoted
 
     if continued is not None:

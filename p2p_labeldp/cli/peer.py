@@ -224,7 +224,7 @@ def take_part(
         tell: Called with every event, unless it is None.
         ended: Called once for each peer, with its outcome.
         stopping: Ends the peers early, after a signal.
-        operator: Address for the operator's requests, if any.
+        operator: Address at which health checks and metrics are served, if any.
         tls: Certificates for TLS, if any.
     """
     from p2p_labeldp.events import Ended, Outcome, Reason
@@ -251,7 +251,7 @@ def take_part(
 
 
 def tell_outcome(outcome: Ended, *, as_json: bool) -> None:
-    """Prints an outcome, as JSON or as a sentence."""
+    """Prints how the round ended for a peer, as JSON or as a sentence."""
     fields = {"peer": outcome.peer, "outcome": outcome.outcome.value, "reason": outcome.reason}
     print(json.dumps(fields) if as_json else _sentence(outcome), flush=True)
 
@@ -307,7 +307,7 @@ def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Exampl
         label_id: Name of the example. The path is not used as its name, because one file can have several paths.
 
     Raises:
-        ConfigurationError: The file cannot be read or has no such example. The message never contains the label.
+        ConfigurationError: The file cannot be read or has no valid example. The message never contains the label.
     """
     from p2p_labeldp.data.labels import Example
     from p2p_labeldp.deployment.shard import read_content

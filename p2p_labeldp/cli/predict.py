@@ -75,7 +75,7 @@ def command(
 
 
 def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
-    """Returns the table with its predictions as the text of a CSV file. Its separator is that of the new table."""
+    """Returns ``rows`` as CSV text with their own separator, plus columns for the predicted class and the scores."""
     from p2p_labeldp.data.user_tables.number_formats import signs
     from p2p_labeldp.results.spreadsheet_text import as_texts
 

@@ -67,7 +67,7 @@ def command(
 
 
 def _measured(directory: Path, config_hash: str) -> Sequence[Band]:
-    """Returns the bounds that `measure` saved in the run's directory, for the same configuration and mechanism."""
+    """Returns the epsilons that ``measure`` saved in a run's directory for the run's configuration."""
     from p2p_labeldp.reports.plots import Band
     from p2p_labeldp.studies.measuring import saved_rows
     from p2p_labeldp.studies.measuring.row import from_line

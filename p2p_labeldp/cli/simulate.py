@@ -34,7 +34,7 @@ BROKEN = 1
 
 
 class Kind(TypedDict):
-    """Kind of the simulated rounds."""
+    """Protocol variant to simulate: the mechanism, and whether a phase ends as soon as all peers are done."""
 
     mechanism: str
     early_endings: bool

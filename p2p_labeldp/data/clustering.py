@@ -3,7 +3,7 @@
 The clustering is fitted once, to the features alone. The signed manifest contains it as plain numbers, from which each
 peer computes its own cluster. A peer and the learner must never disagree because of rounding. So ``Clustering.assign``
 adds up distances feature after feature, in elementwise arithmetic. IEEE 754 makes the result the same for one row and
-for many. Matrix products only exclude centroids that are certainly not nearest.
+for many. Matrix products lack this property, so they only rule out centroids that are certainly not nearest.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ _FEW = 2**16  # distances that are computed exactly at once; more are first esti
 _MANY_ROWS = 10_000
 """Rows above which k-means starts once, on a sample: with many centroids, restarts and further rows improve little."""
 _SAMPLE = 50
-"""Rows of this sample for each centroid."""
+"""Number of rows per centroid that are sampled from a large input."""
 _MANY_CENTROIDS = 300
 """Centroids above which k-means first finds groups, and then the centroids of each group."""
 _MARKED = 0.2
-"""Share of rows with a 1 in some feature of 0 and 1. Below it, these count as measurements, such as dark pixels."""
+"""0/1 features count as categories if this share of rows has a 1 in any. Otherwise they may be mostly dark pixels."""
 _GROUP_STEPS = 10  # iterations for the groups, which only have to be near enough for the centroids within them
 
 Floats = npt.NDArray[np.float64]
@@ -50,7 +50,7 @@ class Clustering:
             each at least once.
 
     Raises:
-        ConfigurationError: Shapes that don't fit, numbers that are not finite, or ids with a gap.
+        ConfigurationError: The shapes do not match, a number is not finite, or the cluster ids have a gap.
     """
 
     mean: Floats
@@ -100,13 +100,13 @@ class Clustering:
         return len(self.mean)
 
     def assign(self, features: npt.ArrayLike) -> Ids:
-        """Cluster ids of rows, shape (n, d) to (n,), or of one row, shape (d,) to (1,).
+        """Returns the cluster id of each row, shape (n,). ``features`` has shape (n, d), or (d,) for a single row.
 
         The nearest centroid decides; the lowest number breaks a tie. A row gets exactly the same result alone and among
         other rows.
 
         Raises:
-            ConfigurationError: Another number of features, or a feature that is not a finite number.
+            ConfigurationError: The number of features is wrong, or a feature is not a finite number.
         """
         nearest = _nearest(standardise(_rows(features, len(self.mean)), self.mean, self.scale), self.centroids)
         return self.cluster_of_centroid[nearest]
@@ -144,7 +144,7 @@ class Clustered:
 
 
 def fit(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: int) -> Clustering:
-    """Returns the clustering that ``clustered`` fits, without the clusters of the rows."""
+    """Fits a k-means clustering and merges clusters below ``minimum_size``. See ``clustered`` for the details."""
     return clustered(features, count=count, minimum_size=minimum_size, seed=seed).clustering
 
 
@@ -161,7 +161,7 @@ def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: i
         features: Public features of all peers, shape (n, d).
         count: Number of KMeans clusters.
         minimum_size: Minimum size of a cluster.
-        seed: Seed of the run; clustering is ordinal 1 of the DATA stream.
+        seed: Seed of the run. The seed of k-means is derived from it (``Stream.DATA``, index 1).
 
     Raises:
         ConfigurationError: Fewer rows than clusters or than the minimum, or features that are not finite numbers.
@@ -204,7 +204,7 @@ def _standard(rows: Floats) -> tuple[Floats, Floats]:
     mean, scale = rows.mean(axis=0), rows.std(axis=0)
     low, high = rows.min(axis=0), rows.max(axis=0)
     # Rounding gives a constant feature a slightly wrong mean and a standard deviation just above 0. Dividing by it
-    # would magnify the error. A standard deviation that underflows is no divisor either.
+    # would magnify the error. A standard deviation that underflows cannot be used either.
     constant = (low == high) | (scale <= 1e-150)
     return np.where(constant, low, mean), np.where(constant | _indicators(rows, low, high), 1.0, scale)
 
@@ -213,8 +213,8 @@ def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_
     """Returns a mask of the features that are not rescaled: 0/1 indicators of categories and missing values.
 
     Rescaling would put a category with 1 % of the rows ten units away from all other rows. K-means would then spend its
-    centroids on rare categories and ignore the measurements. The mask is all False if the share of rows with a 1 in any
-    indicator is below ``_MARKED``.
+    centroids on rare categories and ignore the measurements. The mask is all False if few rows (a share below
+    ``_MARKED``) have a 1 in any such feature, as with the mostly dark pixels of images.
     """
     found: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
     marked = np.zeros(len(rows), dtype=np.bool_)
@@ -285,12 +285,12 @@ def _estimated(
     found = np.empty(len(rows), dtype=np.int64)
     sure = np.empty(len(rows), dtype=np.bool_)
     size = max(1, _BLOCK // len(centroids))
-    with np.errstate(over="ignore", invalid="ignore"):  # such rows are not sure
+    with np.errstate(over="ignore", invalid="ignore"):  # rows that overflow count as uncertain
         turned: npt.NDArray[Any] = (-2 * centroids.T).astype(kind)
         squares = (centroids * centroids).sum(axis=1)
         length, squares = math.sqrt(float(squares.max())), squares.astype(kind)
         # An estimate and the exact distance differ by at most (d + 7) eps/2 (|x| + |c|)^2. Two estimates are compared,
-        # and there is some reserve. The last term is for values whose squares underflow.
+        # and a safety margin is added. The last term is for values whose squares underflow.
         unit = 4 * (centroids.shape[1] + 8) * float(np.finfo(kind).eps)
         for start in range(0, len(rows), size):
             block = rows[start : start + size]

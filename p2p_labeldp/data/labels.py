@@ -12,8 +12,7 @@ MAX_CLASSES = 256  # a label is sent as one byte, so all sealed labels have the 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LabelSpace:
-    """The public list of classes. It is always given: a list derived from the data would reveal that a rare class
-    occurs.
+    """The public list of classes. It should be fixed in advance: reading it from the labels reveals rare classes.
 
     Args:
         classes: Names of the classes. A label is an index into this list.

@@ -32,9 +32,9 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
     - ``small_world``: a ring in which each peer knows ``degree`` neighbours, with a tenth of the edges rewired;
       connected.
     - ``star``: all peers know peer 0, and it knows all.
-    - ``seeds``: like a usual deployment. A few peers are seeds, evenly spread over the numbers. Each peer knows only
-      ``degree`` seeds, drawn uniformly. Members of a cluster meet at the seeds, so with many clusters a peer finds its
-      own cluster with fewer requests than in the other graphs.
+    - ``seeds``: like a usual deployment. A few peers, with evenly spaced numbers, are seeds (bootstrap nodes). Each
+      peer knows only ``degree`` seeds, drawn uniformly. Members of a cluster meet at the seeds, so with many clusters a
+      peer finds its own cluster with fewer requests than in the other graphs.
     - ``file``: a list of edges, with two peer numbers per line. Blank lines and text after ``#`` are ignored.
 
     Edges go in both directions, except that seeds do not know their peers at first. Only the random kinds use
@@ -43,10 +43,10 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
     of peers, and every odd degree in a small world.
 
     Args:
-        kind: One of ``KINDS``.
+        kind: Type of graph, from the list above.
         size: Number of peers, at least 2.
         degree: Number of first contacts of a peer, at least 1.
-        seed: Seed of the run. The graph uses number 0 of the TOPOLOGY stream.
+        seed: Seed of the run. The seed of the graph is derived from it (``Stream.TOPOLOGY``, index 0).
         path: Edge list for ``file``, relative to the working directory.
 
     Raises:
@@ -116,8 +116,7 @@ def _disconnected(degree: int, size: int) -> ConfigurationError:
 
 
 def _seeds(size: int, degree: int, source: random.Random) -> list[list[int]]:
-    """Returns the graph in which each peer knows some seeds. The seeds know each other in a ring, so all are
-    connected."""
+    """Returns a graph in which each peer knows a few bootstrap peers (seeds). A ring connects the seeds."""
     count = min(size, max(_SEEDS, degree + 1))
     contacts = min(degree, count - 1)
     # Evenly spread, so that each process that holds a range of peers has some seeds.

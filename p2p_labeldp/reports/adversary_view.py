@@ -1,4 +1,4 @@
-"""Lists what an adversary saw of a run, as a start for attacks.
+"""Lists what an adversary saw of a run, as a starting point for attacks.
 
 An adversary is the learner, some members, an observer of the network, or several of them together. A coalition combines
 what its parties saw: it knows the origin of a report if one of its members requested or gave that label. A view is a
@@ -137,7 +137,7 @@ def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float
 
 @dataclass(slots=True)
 class _Run:
-    """Events of a run, arranged for views."""
+    """Lookup tables built from a run's events: peer names, cluster members, and who requested whose label."""
 
     names: dict[str, Name] = field(default_factory=dict)
     peers: set[Name] = field(default_factory=set)
@@ -179,7 +179,7 @@ class _Run:
 
 
 def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple[float, ...]]) -> list[Line]:
-    """Returns what an adversary saw.
+    """Returns what an adversary saw of a run, as JSON objects in the order of time.
 
     Args:
         facts: Events of the run.

@@ -69,7 +69,7 @@ SHUFFLED_LEARNER = "A trusted third party mixes the labels of a cluster before t
 
 
 def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:
-    """Returns the largest true positive rate of a test with the false positive rate ``false_alarms``."""
+    """Returns the largest true positive rate that (epsilon, delta) allows at false positive rate ``false_alarms``."""
     if math.isinf(epsilon):
         return 1.0
     rising = math.exp(min(epsilon, 700.0)) * false_alarms + delta
@@ -88,7 +88,7 @@ def promise(view: ViewResult) -> str:
 
 
 def guarantee(epsilon: float, delta: float, *, against: str, neighbours: str) -> str:
-    """Returns a guarantee in one sentence.
+    """Describes an (epsilon, delta) guarantee in one sentence, with its limit on any test of a label.
 
     Args:
         epsilon: Its epsilon.

@@ -30,7 +30,7 @@ BAND, SHUFFLE, LOCAL, MODEL = "tab:blue", "tab:orange", "0.35", "tab:green"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Band:
-    """Values for one cluster size.
+    """Epsilons and accuracies to plot for one cluster size.
 
     Args:
         cluster_size: Number of members.
@@ -86,7 +86,7 @@ def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[fl
 
     Args:
         epsilons: Values on the horizontal axis.
-        deltas: For each adversary, delta at each of them.
+        deltas: For each adversary, delta at each of ``epsilons``.
         axes: Axes to draw on. Default: new ones of ``pyplot``, which a notebook shows.
 
     Returns:

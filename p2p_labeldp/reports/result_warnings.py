@@ -1,4 +1,4 @@
-"""Warnings that belong to a result."""
+"""Warnings to show with a run's result, for example about a known seed, a large epsilon or small clusters."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ LARGE_EPSILON = 3.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Caution:
-    """One warning.
+    """A warning about a run's result.
 
     Args:
-        code: Name for programs.
-        text: Text for people.
+        code: Machine-readable identifier, such as ``large-epsilon``.
+        text: Message for the user.
     """
 
     code: str

@@ -7,16 +7,16 @@ from decimal import ROUND_CEILING, ROUND_FLOOR, Context, Decimal
 
 
 def places_up(value: float) -> str:
-    """Returns a number with three decimals, rounded up."""
+    """Formats a number with three decimals, rounded up."""
     return "inf" if math.isinf(value) else str(Decimal(value).quantize(Decimal("0.001"), rounding=ROUND_CEILING))
 
 
 def places_down(value: float) -> str:
-    """Returns a finite number with three decimals, rounded down."""
+    """Formats a finite number with three decimals, rounded down."""
     return str(Decimal(value).quantize(Decimal("0.001"), rounding=ROUND_FLOOR))
 
 
 def digits_up(value: float) -> str:
-    """Returns a number with three significant digits, rounded up."""
+    """Formats a number with three significant digits, rounded up."""
     # repr gives the shortest decimal; the exact binary value can be slightly above a round number.
     return f"{Context(prec=3, rounding=ROUND_CEILING).create_decimal(repr(value)):.2e}"

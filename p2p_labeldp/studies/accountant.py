@@ -44,8 +44,8 @@ class Accountant:
     and ``models`` (sees published models only). All releases count as releases of the same labels unless ``peers`` says
     whose labels they are. With ``peers``, each label is charged only for the releases that include it.
 
-    An accountant is shared, never copied: ``sklearn.base.clone`` and ``copy`` return the same object. In another
-    process there is only a copy. It records nothing, because its releases would be missing here.
+    An accountant is shared, never copied: ``sklearn.base.clone`` and ``copy`` return the same object. Another process
+    can only get a copy. That copy refuses to record releases, because the original would miss them.
 
     Args:
         budget: Largest epsilon against the learner, and its delta. A release that would exceed it is refused.
@@ -83,12 +83,12 @@ class Accountant:
         """Records rounds in which peers exchange flipped labels.
 
         Args:
-            cluster_size: Members of the cluster, or of each of several disjoint clusters.
+            cluster_size: Size of the cluster, or of each of several disjoint clusters.
             epsilon: Target against the learner at delta = 1/s^2 for cluster size s. It sets the flip probability.
             flip_probability: The flip probability, in place of ``epsilon``.
             num_classes: Number of classes.
             tolerated_loss: Share of members that may fail to answer; None if all answer.
-            rounds: Rounds that report the same flipped labels.
+            rounds: Number of rounds that report the same flipped labels.
             fresh: Whether new flips were drawn. False adds rounds to the last release of labels.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
 
@@ -96,7 +96,7 @@ class Accountant:
             ConfigurationError: A value is out of range, or not exactly one of epsilon and flip_probability is given.
             UnsupportedComposition: Flips are reused, but not those of the last release of labels.
             BudgetExhausted: The release would exceed the budget.
-            PrivacyError: This is a copy in another process.
+            PrivacyError: This accountant is a copy in another process.
         """
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
@@ -139,7 +139,7 @@ class Accountant:
         Raises:
             ConfigurationError: A value is out of range.
             BudgetExhausted: The release would exceed the budget.
-            PrivacyError: This is a copy in another process.
+            PrivacyError: This accountant is a copy in another process.
         """
         release = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=steps)
         self.record(release, peers=peers)
@@ -168,7 +168,7 @@ class Accountant:
         Raises:
             ConfigurationError: A value is out of range.
             BudgetExhausted: The release would exceed the budget.
-            PrivacyError: This is a copy in another process.
+            PrivacyError: This accountant is a copy in another process.
         """
         models = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=rounds)
         reports = rounds if reports is None else reports
@@ -181,12 +181,12 @@ class Accountant:
             event: A Gaussian, Laplace or RandomizedResponse event, PoissonSampled of a Gaussian one, or a Composed or
                 SelfComposed event of these. Noise multipliers have the same meaning as in dp-accounting. The
                 neighbouring relation is its ``REPLACE_ONE``: one example is exchanged for another.
-            count: How often it happened.
+            count: Number of times that the event is composed.
 
         Raises:
             UnsupportedComposition: The event has another type.
             BudgetExhausted: The release would exceed the budget.
-            PrivacyError: This is a copy in another process.
+            PrivacyError: This accountant is a copy in another process.
         """
         self.record(*dp_events.releases_of(event, count))
 
@@ -194,13 +194,13 @@ class Accountant:
         """Records releases of the same labels, all of them or none.
 
         Args:
-            releases: What is released.
+            releases: Descriptions of the releases, such as ``LabelRounds`` or ``NoisySteps``.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
             seeded: Whether the random values come from a known seed.
 
         Raises:
             BudgetExhausted: The releases would exceed the budget.
-            PrivacyError: This is a copy in another process.
+            PrivacyError: This accountant is a copy in another process.
         """
         self._change(lambda history: history.with_releases(releases, peers), seeded=seeded)
 
@@ -212,8 +212,8 @@ class Accountant:
         """Returns the epsilon of all releases together, at one delta or at several.
 
         Args:
-            delta: At least 0 and below 1. Default: 1/s^2 of the smallest cluster.
-            view: The adversary.
+            delta: One delta or an array of deltas, at least 0 and below 1. Default: 1/s^2 of the smallest cluster.
+            view: The adversary: ``learner``, ``learner+N`` (with N members), ``learner+all`` or ``models``.
 
         Raises:
             ConfigurationError: A delta is out of range, the adversary is unknown, or delta is missing and no labels
@@ -233,8 +233,8 @@ class Accountant:
         """Returns the delta of all releases together, at one epsilon or at several.
 
         Args:
-            epsilon: At least 0.
-            view: The adversary.
+            epsilon: One epsilon or an array of epsilons, at least 0.
+            view: The adversary: ``learner``, ``learner+N`` (with N members), ``learner+all`` or ``models``.
 
         Raises:
             ConfigurationError: An epsilon is out of range, or the adversary is unknown.
@@ -244,7 +244,7 @@ class Accountant:
 
     @property
     def parts(self) -> tuple[AnyRelease, ...]:
-        """All releases, in their order."""
+        """All recorded releases, oldest first."""
         return self._history.releases
 
     @property
@@ -269,7 +269,7 @@ class Accountant:
         )
 
     def plot(self, *, views: Sequence[str] = (LEARNER, EVERYBODY), ax: Any = None) -> Any:
-        """Draws delta over epsilon, one line for each adversary.
+        """Plots delta against epsilon, one line for each adversary.
 
         Args:
             views: The adversaries.

@@ -37,14 +37,14 @@ class Audited(Tabular):
     """Result of an audit.
 
     Args:
-        epsilon_lower: Epsilon at ``delta`` that the rounds prove at least, with the stated confidence.
+        epsilon_lower: Lower bound on epsilon at ``delta``, which holds with the stated confidence.
         confidence: Confidence of the lower bound.
         delta: Delta of the lower bound.
         verdict: ``pass`` or ``fail``: whether the rounds have the distribution that they should have.
         conformance: P-value of each test.
         threshold: P-value below which a test fails.
         failed: Names of the tests that failed.
-        contract: For a user's mechanism, whether it keeps each clause of the contract of mechanisms.
+        contract: For a user's mechanism, the result for each requirement that ``auditing.contract`` checks.
     """
 
     epsilon_lower: float
@@ -90,8 +90,8 @@ def audit(
     """Runs many rounds of one cluster, bounds epsilon from below, and tests the distribution of the reports.
 
     Args:
-        cluster_size: Members of the cluster, 1 to 20,000.
-        trials: Rounds of the cluster, 2 to 10^8.
+        cluster_size: Number of members s, 1 to 20,000.
+        trials: Number of rounds to run, 2 to 10^8.
         flip_probability: Probability that a member flips its label. Required without ``mechanism``.
         delta: Delta of the lower bound. Default: 1/s^2.
         confidence: Confidence of the lower bound.
@@ -100,10 +100,11 @@ def audit(
         peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256.
         mechanism: A mechanism of your own in place of an engine: an object with ``classes`` and
             ``sample(labels, rng)``, or ``FILE.py:NAME``. ``masked_counts`` audits the noise of that mechanism.
-        on_rounds: Called with the number of further rounds that the population engine has run.
+        on_rounds: Progress callback of the population engine. Gets the number of rounds since its last call.
         on_round: Called before each round of the other engines, with its number and the number of rounds.
-        epsilon: Target of ``masked_counts``. Default: 1.
-        honest: Members of ``masked_counts`` whose noise is in the sum. Default: the fewest that it allows for.
+        epsilon: Target epsilon of ``masked_counts``. Default: 1.
+        honest: For ``masked_counts``, the number of honest members whose noise is in the sum. Default: the smallest
+            number for which the guarantee holds.
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
@@ -188,7 +189,7 @@ def _noisy_counts(
 def _of_mechanism(
     mechanism: Mechanism | str, cluster_size: int, trials: int, flip: float | None, seed: int, at: dict[str, Any]
 ) -> Audited:
-    """Checks a user's mechanism against the contract, then audits it: as resampling if it has a flip probability."""
+    """Runs the basic checks on a user's mechanism, then audits it, as resampling if it has a flip probability."""
     name = mechanism if isinstance(mechanism, str) else type(mechanism).__name__
     with own_mechanism.blaming(name):
         own = own_mechanism.load(mechanism, flip_probability=flip) if isinstance(mechanism, str) else mechanism

@@ -46,8 +46,10 @@ def with_settings(
     model: str,
     seed: int | None,
 ) -> Config:
-    """The configuration with the arguments that ``simulate`` and ``compare`` share. Arrays get a suitable number of
-    clusters if none is given."""
+    """Returns the configuration ``base``, overridden by the arguments that ``simulate`` and ``compare`` share.
+
+    For a user's ``table``, the number of clusters defaults to one that suits the number of rows.
+    """
     config = msgspec.structs.replace(
         base,
         data=msgspec.structs.replace(base.data, test_share=test_size),

@@ -40,11 +40,11 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
         epsilon: Target of each fit against the learner, at delta = 1/s^2 for a cluster of s rows.
-        mechanism: As in ``release_labels``.
+        mechanism: Name of the mechanism that randomizes the labels; ``release_labels`` lists them.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer rows are merged.
-        tolerated_loss: Share of a cluster that may fail to answer in a deployment; more of it needs more flips.
+        tolerated_loss: Share of a cluster that may fail to answer in a deployment. A larger share needs more noise.
         accountant: Records the releases. Default: a new one, shared by all clones.
         random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.
 
@@ -94,10 +94,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             X: Public features, shape (n, d), finite numbers.
             y: Private labels, shape (n,).
             groups: Public cluster of each row, shape (n,). Default: clusters of the features.
-            peers: Ids of the labels' owners, shape (n,). With them, a label that is not in every fit costs less.
+            peers: Ids of the labels' owners, shape (n,). With ids, each label is charged only for the fits that use it.
 
         Raises:
-            ValueError: The data are not what scikit-learn's classifiers take.
+            ValueError: The data fail scikit-learn's input validation.
             ConfigurationError: A parameter is out of range.
             BudgetExhausted: The accountant's budget does not allow another fit.
         """

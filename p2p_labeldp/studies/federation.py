@@ -29,7 +29,7 @@ class Federated(Tabular):
         result: Accuracy and guarantees, as the command prints them.
         accountant: Privacy cost of the rounds, for data sets that differ in one label. The central guarantee in
             ``result`` is for data sets that differ by one peer.
-        warnings: What the settings do to accuracy or privacy.
+        warnings: Warnings about settings that harm accuracy or privacy.
     """
 
     result: FederatedResult

@@ -55,7 +55,7 @@ class Accounted(Tabular):
 
     @property
     def delta(self) -> float:
-        """Delta of ``epsilon``."""
+        """Delta of the guarantee against the learner alone."""
         return self.guarantees[0].delta
 
     def frame(self) -> pd.DataFrame:
@@ -77,7 +77,7 @@ class Planned(Tabular):
     Args:
         flip_probability: Probability that a member flips its label.
         epsilon: Epsilon at ``delta`` against the learner, with the colluding members that were planned for.
-        delta: As given, or 1/s^2.
+        delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
         local_epsilon: Epsilon against the learner with all other members.
         binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
         holding_minimum: Number of members that must hold an answer before any of them reports; None without a tolerated
@@ -130,20 +130,20 @@ def account(
     """Returns the epsilon and delta of one cluster against every adversary.
 
     Args:
-        cluster_size: Members of the cluster.
+        cluster_size: Number of members, s.
         flip_probability: Probability that a member flips its label.
         delta: Delta for all adversaries. Default: 1/s^2 for the learner, and a larger value for each coalition.
         num_classes: Number of classes.
         colluders: Numbers of colluding members, with one guarantee for each. Numbers too large for the cluster are left
-            out. The default is left out with new flips in several rounds, or with another number of reports.
-        exchange: ``resample``, or ``permute``: a trusted shuffler.
+            out. Default: one member, unless several rounds draw new flips or ``reports`` differs from the cluster size.
+        exchange: How flipped labels are mixed: ``resample`` (as peers do) or ``permute`` (by a trusted shuffler).
         reports: Reports of each round. Default: one from each member.
         rounds: Number of rounds.
         fresh: Whether each round draws new flips.
 
     Raises:
         ConfigurationError: A value is out of range.
-        ClusterTooSmall: A cluster of one without a delta.
+        ClusterTooSmall: The cluster has one member, and no delta is given.
         UnsupportedComposition: A combination that this package cannot account for.
     """
     anew = fresh and rounds > 1
@@ -187,18 +187,18 @@ def plan(
     """Returns the smallest flip probability that meets all given targets.
 
     Args:
-        cluster_size: Members of the cluster.
+        cluster_size: Number of members, s.
         epsilon: Target against the learner alone, at ``delta``.
-        delta: Default: 1/s^2.
+        delta: Delta at which the targets must hold. Default: 1/s^2.
         num_classes: Number of classes; for more than two the flip probability follows from an upper bound.
         local_epsilon: Target against the learner with all other members. Default: no such target.
         colluders: Number of members that collude with the learner and follow the protocol.
-        colluder_epsilon: Target against the learner with them, at ``delta``. Default: ``epsilon``.
+        colluder_epsilon: Target against the learner with the colluding members, at ``delta``. Default: ``epsilon``.
         tolerated_loss: Share of members that may fail to answer. Default: all answer.
 
     Raises:
         ConfigurationError: A target or a share is out of range.
-        ClusterTooSmall: A cluster of one without a delta.
+        ClusterTooSmall: The cluster has one member, and no delta is given.
     """
     found = targets.plan(
         cluster_size=cluster_size,
@@ -229,13 +229,13 @@ def measure(
     """Guarantees, measured lower bounds and accuracy by cluster size, for two classes. READS THE TRUE LABELS.
 
     Args:
-        X: Features, shape (n, d), an array or a frame. With ``y``, in place of ``data``.
+        X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
         y: Labels, shape (n,).
         data: A configuration, by its name or path. With ``X``, the default has no effect.
         sizes: Cluster sizes.
-        flip_probability: The same for all sizes; excludes ``epsilon``.
+        flip_probability: Flip probability for all sizes. Cannot be combined with ``epsilon``.
         epsilon: Target that the flip probability of each size is planned for. Default: 1.
-        trials: Rounds of one cluster behind each lower bound.
+        trials: Number of audited rounds for each lower bound.
         confidence: Confidence of each lower bound.
         seed: Seed of all random choices.
 
@@ -270,7 +270,7 @@ def compare(
     """Returns the accuracy of all mechanisms at one epsilon. READS THE TRUE LABELS of all rows, many times.
 
     Args:
-        X: Features, shape (n, d), an array or a frame. With ``y``, in place of ``data``.
+        X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
         y: Labels, shape (n,).
         data: A configuration, by its name or path. Other arguments replace its values.
         classes: The label space. Default: the values in ``y``.
@@ -278,8 +278,8 @@ def compare(
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Share of a cluster's answers that may be lost.
-        test_size: Share of rows that measure each model.
-        model: A key of ``p2p_labeldp.learning.erm.MODELS``.
+        test_size: Share of rows that are held out to test each model.
+        model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
 

@@ -54,8 +54,8 @@ class ReleasedLabels:
         cluster: Public cluster of each row, shape (n,).
         flip_probability: Probability that a label was flipped, for each row's cluster, shape (n,). NaN for mechanisms
             without such a number.
-        release: What an accountant needs to know about it.
-        accountant: Account of this release and of all others that share it.
+        release: Parameters of the mechanism, from which an accountant computes epsilon.
+        accountant: The accountant that recorded this release, and possibly others.
     """
 
     X: Any
@@ -74,11 +74,11 @@ class ReleasedLabels:
     def scorer(self, metric: str = "accuracy") -> Callable[[Any, Any, Any], float]:
         """Returns a scorer for ``cross_val_score`` that reads released labels only, so it costs no further privacy.
 
-        It estimates the accuracy on labels that were not flipped. The estimate can exceed 1 by chance. Labels are
-        exchanged within a cluster, so it tends to be below the accuracy on true labels.
+        The scorer corrects the measured accuracy for the flips, so a score can exceed 1 by chance. It does not correct
+        for the exchange of labels within a cluster, so it tends to be below the accuracy on true labels.
 
         Args:
-            metric: ``accuracy`` is possible.
+            metric: Name of the metric. Only ``accuracy`` is supported.
 
         Raises:
             ConfigurationError: The metric is unknown, or the labels have no flip probability or are pure noise.
@@ -134,8 +134,8 @@ def release_labels(
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer rows are merged.
-        tolerated_loss: Share of a cluster that may fail to answer in a deployment. Here all answer, but flips are
-            planned for it.
+        tolerated_loss: Share of a cluster that may fail to answer in a deployment. Here all members answer, but the
+            flip probability allows for this loss.
         accountant: Records the release. Default: a new one.
         peers: Ids of the labels' owners, for the accountant. Default: the same owners in all its releases.
         random_state: None uses randomness of the operating system. With a seed, the release is repeatable and not
@@ -257,7 +257,7 @@ def _one_each(name: str, given: Any, rows: int) -> Any:
 
 
 def _mechanism(kind: str, epsilon: float, num_classes: int) -> LabelMechanism:
-    """Returns a mechanism that needs no exchange between peers."""
+    """Builds the randomized-response mechanism named ``kind``, calibrated to ``epsilon``."""
     if kind in methods.STAGED:
         return methods.STAGED[kind](num_classes, epsilon)
     if kind == UNIFORM_RR:

@@ -9,7 +9,7 @@ from p2p_labeldp.errors import ConfigurationError, LabelDPError
 
 
 class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
-    """An account as JSON. It has no label and no peer."""
+    """The state of an ``Accountant`` as it is saved in JSON. It contains no labels and no peer ids."""
 
     version: str
     """Version of the package that wrote it."""
@@ -28,8 +28,7 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
 
     @classmethod
     def from_json(cls, text: str | bytes) -> SavedAccount:
-        """Parses a saved account. Raises ``ConfigurationError`` if it is invalid or its list of releases does not match
-        'together'."""
+        """Parses a saved account. Raises ``ConfigurationError`` if it is malformed or inconsistent."""
         try:
             saved = msgspec.json.decode(text, type=cls)
         except (msgspec.MsgspecError, LabelDPError) as exc:

@@ -37,7 +37,7 @@ Predictions: TypeAlias = Literal["text", "as given"]
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class Simulated(Tabular):
-    """Result of a round.
+    """Result of ``simulate``: the round's guarantees, its noisy reports, and the model trained on them.
 
     Args:
         result: The summary: outcomes, clusters, guarantees, accuracy and notes.
@@ -64,7 +64,7 @@ class Simulated(Tabular):
 
     @property
     def delta(self) -> float:
-        """Delta of ``epsilon``: 1/s^2, where s is the smallest cluster size."""
+        """Delta of the guarantee against the learner alone. For resampling, 1/s^2 for the smallest cluster size s."""
         return self._view("learner").delta
 
     @property
@@ -79,7 +79,7 @@ class Simulated(Tabular):
 
     @property
     def sums(self) -> npt.NDArray[np.int64] | None:
-        """Noisy number of members of each class in each cluster, shape (C, K), with ``masked_counts``; else None."""
+        """Noisy label counts of ``masked_counts``, shape (clusters, classes); None for other mechanisms."""
         return self.noisy.counts
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
@@ -151,7 +151,7 @@ def simulate(
     """Runs a round in which every row is a peer, and trains a model on the reports.
 
     Args:
-        X: Features, shape (n, d), an array or a frame. With ``y``, in place of ``data``.
+        X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
         y: Private labels, shape (n,).
         data: A configuration, by its name or path. Other arguments replace its values.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
@@ -161,12 +161,12 @@ def simulate(
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Share of a cluster's answers that may be lost.
-        test_size: Share of rows that measure the model. Their labels are not protected.
-        model: A key of ``p2p_labeldp.learning.erm.MODELS``.
+        test_size: Share of rows that are held out to test the model. Their labels are not protected.
+        model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
-        labels: Whether predictions are ``text``, or as the labels were given: numbers, for example.
+        labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.

@@ -39,12 +39,12 @@ class Watchable(TyperCommand):
     """Command whose ``--dashboard`` takes the next argument as its value only if that is an address."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Parses the arguments after adding the missing value of ``--dashboard``."""
+        """Parses the arguments, accepting ``--dashboard`` both with and without an address."""
         return super().parse_args(ctx, spelt_out(args))
 
 
 def spelt_out(arguments: list[str]) -> list[str]:
-    """Returns the arguments with a value after each ``--dashboard``."""
+    """Returns the arguments with a placeholder value inserted after each ``--dashboard`` that has no address."""
     spelt: list[str] = []
     for number, argument in enumerate(arguments):
         if argument == "--":
@@ -58,16 +58,16 @@ def spelt_out(arguments: list[str]) -> list[str]:
 def dashboard_at(
     place: str | None, *, title: str, kind: str, say: Callable[[str], None]
 ) -> AbstractContextManager[Dashboard | None]:
-    """Serves the dashboard inside the block; yields None without the option.
+    """Returns a context manager that serves the dashboard, or yields None if ``--dashboard`` was not given.
 
     Args:
-        place: The option's value.
+        place: Value of ``--dashboard``: ``HOST:PORT``, or ``ANYWHERE`` for the default address.
         title: Title of the round.
-        kind: Value of ``Kind``: ``study``, ``private`` or ``learner``.
+        kind: Decides what may be shown: ``study`` (seeded run), ``private`` (no seed) or ``learner`` (deployed).
         say: Called with a line that contains the page's address.
 
     Raises:
-        ConfigurationError: The value is not an address, or the address is in use or not one of this computer.
+        ConfigurationError: The value is not an address, or the address is in use or belongs to another computer.
     """
     if place is None:
         return nullcontext()

@@ -90,12 +90,12 @@ DataDir = Annotated[
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Subject:
-    """The configuration or table that the options choose.
+    """Input of ``run`` or ``compare``: the configuration or table that the command line selects.
 
     Args:
         title: Name or path that the user gave.
         config: The configuration. For a table without ``--clusters``, the number of clusters is not chosen yet.
-        own: Whether it is a table given by ``--csv``.
+        own: Whether the input is a user's table.
         fixed: Whether the number of clusters was given.
         seed: Seed of all random choices. None takes them from the operating system.
         options: Option that sets each configuration key, for error messages.
@@ -188,7 +188,7 @@ def _columns_of(csv: str) -> str:
 
 
 def _options(*, own: bool, typed: Mapping[str, Any], overrides: Sequence[str]) -> dict[str, str]:
-    """Returns the option to name in an error, by configuration key.
+    """Maps configuration keys to the command-line options that set them, so that errors can name the option.
 
     A key that was given with ``--set`` keeps its own name.
     """

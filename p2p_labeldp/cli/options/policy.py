@@ -67,7 +67,7 @@ def policy_of(
     minimum_size: int,
     enrolment_key: str | None = None,
 ) -> Policy:
-    """Returns the policy with these limits.
+    """Builds a peer's policy from its command-line options: the limits that a round must meet for it to take part.
 
     Raises:
         ConfigurationError: A limit is impossible. The message names its option.

@@ -1,4 +1,4 @@
-"""Answers of the commands that compute (`account`, `plan`, `audit`): checks of common options, and printing."""
+"""Option checks and result printing that ``account``, ``plan`` and ``audit`` share."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def refusing(**renamed: str) -> Iterator[None]:
     """Converts errors of the library into configuration errors that name the option.
 
     Args:
-        **renamed: Options of this command that differ from ``OPTIONS``, by parameter.
+        **renamed: Command-line option for each library parameter, where ``OPTIONS`` has none or a different one.
 
     Raises:
         ConfigurationError: A parameter is out of range, no accountant covers the case, or memory ran out.
@@ -72,14 +72,14 @@ def delta_of(size: int, delta: float | None) -> float:
 
 
 def check_size(size: int) -> int:
-    """Returns ``size`` if it is 1 to ``MAX_CLUSTER_SIZE``, for which accounting takes seconds. Otherwise raises."""
+    """Checks and returns a cluster size: 1 to ``MAX_CLUSTER_SIZE``, so that accounting takes only seconds."""
     if not 1 <= size <= MAX_CLUSTER_SIZE:
         raise ConfigurationError(f"{size} given; 1 to {MAX_CLUSTER_SIZE} are possible", field="cluster_size")
     return size
 
 
 def check_flip(flip: float) -> float:
-    """Refuses a positive flip probability so small that products with it underflow. The library checks the rest."""
+    """Refuses a positive flip probability so small that products with it underflow. Checks no other limit."""
     if 0 < flip < LEAST_FLIP:
         raise ConfigurationError(f"{flip} given; 0, or at least {LEAST_FLIP}, is possible", field="flip_probability")
     return flip
@@ -115,7 +115,7 @@ def answer(record: Mapping[str, Any], *tables: RenderableType, as_json: bool) ->
 
 
 def state(record: Mapping[str, Any], as_json: bool) -> None:
-    """Prints the values of the record with their names."""
+    """Prints a command's result as JSON, or as one line with name and value for each entry."""
     if as_json:
         answer(record, as_json=True)
         return

@@ -77,7 +77,7 @@ class JsonLines(logging.Handler):
 
 
 def fields_of(fact: Event) -> dict[str, Any] | None:
-    """Returns the fields to write of an event, or None if the event is not written."""
+    """Returns the fields of an event that may be logged, or None if events of its type are not logged."""
     kind = type(fact).__name__
     if kind not in LOGGED:
         return None

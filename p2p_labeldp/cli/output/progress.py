@@ -42,7 +42,7 @@ class ProgressLine:
 
     Args:
         say: Prints a new line.
-        update: Replaces the line on a terminal; otherwise prints another one.
+        update: Shows new counts: in place on a terminal, otherwise on a new line.
         interval: Minimum seconds between two updates.
         clock: Monotonic clock, in seconds.
     """
@@ -71,7 +71,7 @@ class ProgressLine:
         self._say(f"{peers} peers in {clusters} cluster{'' if clusters == 1 else 's'}, on the {engine} engine{lasts}")
 
     def happened(self, fact: Event) -> None:
-        """Counts an event."""
+        """Counts an event, and prints the counts if an update is due or all peers have reached this step."""
         name = COUNTED.get(type(fact))
         if name is None:
             return
@@ -86,7 +86,7 @@ class ProgressLine:
         self._say("training on the reports and computing the guarantee")
 
     def line(self) -> str:
-        """Returns the counts as text."""
+        """Returns the progress as text, for example "of 20 peers: 20 joined, 12 reported"."""
         counted = ", ".join(f"{count} {name}" for name, count in self._counts.items() if count)
         return f"of {self._peers} peers: {counted or 'none has joined'}"
 
@@ -115,10 +115,10 @@ class Several:
 
 @contextmanager
 def long_step(text: str, *, say: bool = True) -> Iterator[None]:
-    """Prints what is being done if it takes longer than two seconds, and then its duration every ten seconds.
+    """Prints a progress line if the enclosed block takes more than two seconds, and again every ten seconds.
 
     Args:
-        text: What is being done.
+        text: Description of the step. The elapsed time is appended.
         say: Whether anything is printed.
     """
     if not say:

@@ -21,10 +21,10 @@ LOCAL = "on this screen only (computed from the labels, so it is not private; it
 
 
 def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool) -> tuple[Config, Suggestion]:
-    """Prints notes about the table, and sets the suggested number of clusters unless it is ``fixed``.
+    """Prints notes about the user's table, and chooses a number of clusters unless the user gave one (``fixed``).
 
     Returns:
-        The configuration, and the suggestion.
+        The configuration with the number of clusters to use, and the suggested clustering.
     """
     import msgspec
 
@@ -107,14 +107,14 @@ def sentence(found: Suggestion, *, noise: bool) -> str:
 
 
 def to_json(found: Suggestion, *, noise: bool, columns: Sequence[ColumnSummary] = ()) -> str:
-    """Returns the suggestion, and how the table's columns are read, as one JSON object."""
+    """Returns the suggested clusters, and how the table's columns are read, as one JSON object."""
     flips = list(found.flips) if noise else None
     read = [dataclasses.asdict(column) for column in columns]
     return json.dumps({"clusters": found.count, "sizes": list(found.sizes), "flips": flips, "columns": read})
 
 
 def say_yardsticks(done: Run) -> None:
-    """Prints the accuracy of a model trained on the true labels, and that of the most frequent class."""
+    """Prints the accuracy of a model trained on the true labels, and of always predicting the majority class."""
     if done.yardsticks is None:
         return
     non_private, majority = done.yardsticks()

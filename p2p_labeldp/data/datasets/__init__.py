@@ -8,7 +8,7 @@
 - ``local_files``: finds data files on disk and verifies their checksums
 - ``download``: downloads the files
 
-The classes of each data set are listed here. Reading them from the labels would reveal whether a rare class occurs.
+The classes of each data set are hard-coded. Reading them from the labels would reveal whether a rare class occurs.
 scikit-learn is imported inside functions, because the import takes a second and peers do not need it.
 """
 

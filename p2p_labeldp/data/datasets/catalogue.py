@@ -42,7 +42,7 @@ class ImageSet:
         test: Files with the held-out rows.
         sources: Download addresses in the order in which they are tried. Each ends in a slash.
         archive: Name of the compressed archive with all files, or None if each one is published as NAME.gz.
-        folder: Folder within the archive, which the data directory can also have. Empty if there is none.
+        folder: Folder that contains the files in the archive and after extraction. Empty if there is none.
     """
 
     name: str

@@ -25,7 +25,7 @@ TIMEOUT_SECONDS = 30
 
 
 def nobody_listens(line: str) -> None:
-    """Ignores a line of progress."""
+    """Default progress callback, which prints nothing."""
 
 
 def fetch(
@@ -114,7 +114,7 @@ def _download(url: str, path: Path) -> Path:
 
 
 def _reason(error: Exception) -> str:
-    """Returns one short line for an error that may contain several others."""
+    """Returns a short reason for a failed download: the HTTP status, or the type of the exception."""
     response = getattr(error, "response", None)
     if response is not None:
         return f"status {response.status_code}"

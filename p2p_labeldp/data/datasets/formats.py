@@ -34,7 +34,7 @@ def idx(content: bytes, name: str) -> Bytes:
 
 
 def idx_pair(images: bytes, labels: bytes, names: tuple[str, str], num_classes: int) -> tuple[Bytes, Bytes]:
-    """Returns rows of pixels, shape (n, d), and their labels, shape (n,)."""
+    """Parses an IDX image file and its label file. Returns pixels, shape (n, d), and labels, shape (n,)."""
     pixels, indices = idx(images, names[0]), idx(labels, names[1])
     if pixels.ndim != 3 or indices.ndim != 1 or len(pixels) != len(indices) or not len(indices):
         raise _unfit(
@@ -45,7 +45,7 @@ def idx_pair(images: bytes, labels: bytes, names: tuple[str, str], num_classes: 
 
 
 def cifar_batch(content: bytes, name: str, num_classes: int) -> tuple[Bytes, Bytes]:
-    """Returns rows of pixels, shape (n, 3072), in the order red, green, blue; and their labels, shape (n,)."""
+    """Parses a CIFAR-10 batch. Returns pixels, shape (n, 3072), as red, green and blue planes, and the n labels."""
     if not content or len(content) % CIFAR_RECORD:
         raise _unfit(name, f"{len(content)} bytes, which is not a multiple of {CIFAR_RECORD}, the size of a record")
     records = np.frombuffer(content, dtype=np.uint8).reshape(-1, CIFAR_RECORD)

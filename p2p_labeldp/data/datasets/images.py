@@ -20,10 +20,10 @@ class Images:
     """An image data set with its published split.
 
     Args:
-        train_pixels: Shape (n, d), uint8.
-        train_labels: Shape (n,), uint8, indices into ``label_space``.
-        test_pixels: Shape (m, d), uint8.
-        test_labels: Shape (m,), uint8.
+        train_pixels: Flattened training images, shape (n, d), uint8.
+        train_labels: Labels of the training images, shape (n,), uint8, indices into ``label_space``.
+        test_pixels: Flattened test images, shape (m, d), uint8.
+        test_labels: Labels of the test images, shape (m,), uint8.
         label_space: The public classes, including classes without a row.
         verified: Whether all files have the published content. If not, results must say ``unverified``.
     """

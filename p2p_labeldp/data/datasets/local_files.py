@@ -39,9 +39,9 @@ class Found:
     Args:
         file: The file that was looked for.
         path: Its path, or None if it is missing.
-        state: Its state.
-        content: Decompressed content; empty if the file is incomplete.
-        detail: The fault, and what to do about it.
+        state: Whether it is missing, truncated, altered or verified.
+        content: Decompressed content; empty if the file is missing or cannot be decompressed.
+        detail: Message that says what is wrong and what to do; empty for a verified file.
     """
 
     file: DataFile

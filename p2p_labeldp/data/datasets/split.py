@@ -29,10 +29,11 @@ class Split:
         train_features: One row per peer, shape (n, d), float64; peer i holds row i. Public.
         train_labels: The private labels, shape (n,), uint8, indices into ``label_space``.
         test_features: Held-out rows, shape (m, d), float64.
-        test_labels: Labels of the held-out rows, shape (m,), uint8. They measure the model and are not protected.
+        test_labels: Labels of the held-out rows, shape (m,), uint8. They are used to test the model and are not
+            protected.
         label_space: The public classes.
         name: Name of the data set.
-        verified: Whether the rows are the published ones, if there are published ones. If not, results must say
+        verified: False if the files differ from the published data set. Then results must say
             ``unverified``.
         feature_names: Names of the features, if they have any.
     """
@@ -62,8 +63,8 @@ def load(
     are shuffled. Pixels are divided by 255.
 
     Args:
-        name: One of ``known``.
-        seed: Seed of the run. The split uses number 0 of the DATA stream.
+        name: Name of the data set; ``known`` lists them.
+        seed: Seed of the run. The seed of the shuffle is derived from it (``Stream.DATA``, index 0).
         test_share: Share of all rows that is held out, above 0 and below 1, rounded up to whole rows. Image data sets
             ignore it.
         peers: Number of training rows, taken from the start of the shuffle. Default: all. The held-out rows do not

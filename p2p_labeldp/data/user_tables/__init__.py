@@ -1,6 +1,6 @@
 """Reads a user's own table as features and labels.
 
-A file becomes text first, then decisions, then numbers:
+The file is read as text, a conversion is chosen for each column, and the columns are converted to numbers:
 
 - ``table_files``: a file of any kind; ``file_kinds`` unpacks it, ``csv_reader``, ``workbooks`` and ``statistics_files``
   read it, ``table_layout`` finds the header, ``other_lines`` removes totals and footnotes

@@ -19,7 +19,7 @@ MOST_TEXTS = 1000
 
 
 def category_column(column: Column, *, hint: str = "") -> Decision:
-    """Reads a column as categories, or leaves it out if it has too many.
+    """Reads a column as categories, or leaves it out if it has too many distinct texts.
 
     Args:
         column: The column.

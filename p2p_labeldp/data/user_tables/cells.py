@@ -25,8 +25,8 @@ class Cells(Sequence[str]):
 
     Args:
         texts: The different texts, each once.
-        codes: Shape (n,). Position in ``texts`` of each row's text.
-        typed: Shape (len(texts),). Marks the texts that the file stores as numbers, as a workbook does. Their decimal
+        codes: Index into ``texts`` for each row, shape (n,).
+        typed: Mask of the ``texts`` that the file stores as numbers, as a workbook does. Their decimal
             sign is a point. None if the file holds text only.
     """
 
@@ -63,7 +63,7 @@ class Cells(Sequence[str]):
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Sequence) and len(self) == len(other) and list(self) == list(other)
 
-    __hash__ = None  # type: ignore[assignment]  # two equal columns may be changed apart
+    __hash__ = None  # type: ignore[assignment]  # columns are mutable
 
     def __repr__(self) -> str:
         return f"Cells({list(self[:10])}{', ...' if len(self) > 10 else ''})"
@@ -91,14 +91,14 @@ class Cells(Sequence[str]):
 
 
 class Encoder:
-    """Collects a column in parts, as a file is read."""
+    """Builds a dictionary-encoded column (``Cells``) batch by batch, while a file is read."""
 
     def __init__(self) -> None:
         self._codes: defaultdict[Any, int] = defaultdict(count().__next__)  # gives each new cell the next number
         self._parts: list[Codes] = []
 
     def add(self, cells: Sequence[Any]) -> None:
-        """Appends cells: texts, and numbers where the file has typed cells."""
+        """Appends a batch of cells to the column. They are texts, or values such as the numbers of a workbook."""
         self._parts.append(np.fromiter(map(self._codes.__getitem__, cells), dtype=np.int32, count=len(cells)))
 
     def cells(self) -> Cells:
@@ -133,7 +133,7 @@ def _is_number(value: object) -> bool:
 def cleaned(text: str) -> str:
     """Removes invisible characters from a text: spaces at its ends, null characters and zero-width characters.
 
-    Accents typed as characters of their own are joined to their letters (Unicode's form NFC).
+    Combining accents are joined to their letters (Unicode's form NFC).
     """
     text = text.strip()
     if text.isascii():
@@ -145,7 +145,7 @@ _UNSEEN = dict.fromkeys((0x0, 0xAD, 0x200B, 0x200E, 0x200F, 0x2060, 0xFEFF))
 
 
 def plain(value: object) -> str:
-    """Converts a typed cell to text. 5.0 becomes '5', a date loses the time 00:00:00, and None and NaN become ''."""
+    """Converts a cell's value to text. 5.0 becomes '5', a date loses the time 00:00:00, and None and NaN become ''."""
     if value is None or value != value:
         return ""
     if isinstance(value, bool):

@@ -21,13 +21,13 @@ class Choices:
 
     Args:
         classes: The classes, in order.
-        decimal: ``.`` or ``,``.
+        decimal: The decimal sign, ``.`` or ``,``.
         separator: The character between fields.
         encoding: The encoding, by a name that Python knows.
-        leave_out: Columns that are no features. ``*`` matches any characters.
-        keep: Columns that are features though they look like identifiers or have many gaps. ``*`` as above.
-        read: How single texts or columns are read: ``COLUMN:TEXT=READING``, ``COLUMN:TEXT=`` for a missing value,
-            ``COLUMN:number`` or ``COLUMN:category``.
+        leave_out: Columns that are not used as features. ``*`` matches any characters.
+        keep: Columns that are features though they look like identifiers or have many missing values. ``*`` as above.
+        read: Replacements for cell texts, and column types: ``COLUMN:TEXT=REPLACEMENT``, ``COLUMN:TEXT=`` for a missing
+            value, ``COLUMN:number`` or ``COLUMN:category``.
         sheet: Sheet of a workbook, by name.
     """
 
@@ -43,11 +43,11 @@ class Choices:
 
 @dataclass(slots=True, kw_only=True)
 class ColumnChoice:
-    """The entries of ``Choices.read`` for one column, parsed.
+    """The user's ``--read`` options for one column: its type, and replacements for cell texts.
 
     Args:
         kind: ``number`` or ``category``; None if it is to be detected.
-        texts: The reading of single texts; an empty reading means a missing value.
+        texts: Maps cell texts to their replacements. An empty replacement means a missing value.
     """
 
     kind: str | None = None
@@ -55,7 +55,7 @@ class ColumnChoice:
 
 
 def check_column(name: str, rows: Rows, key: str) -> str:
-    """Returns a column's name as the table spells it. If there is no such column, the error names setting ``key``."""
+    """Returns a column's name as the table spells it. An unknown name raises an error about the option ``key``."""
     if name in rows.names:
         return name
     folded = [" ".join(other.split()).casefold() for other in rows.names]
@@ -77,10 +77,10 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
 
 
 def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
-    """Parses the entries of ``Choices.read`` and groups them by column.
+    """Parses ``--read`` options, such as ``age:999=`` or ``ward:category``, and groups them by column.
 
     Raises:
-        ConfigurationError: An entry has another form, or names no column.
+        ConfigurationError: An option is malformed, or names a column or text that the table does not have.
     """
     found: dict[str, ColumnChoice] = {}
     for entry in read:

@@ -40,7 +40,7 @@ MISSING_NUMBERS = frozenset({
 _PLAIN_GAPS = frozenset(text for text in MISSING if not text.strip(".-"))
 
 Floats: TypeAlias = npt.NDArray[np.float64]
-MAX_NAMED = 10  # texts of one column that are named
+MAX_NAMED = 10  # unreadable texts that are reported per column
 UNKNOWN = float(np.inf)
 """Placeholder for a cell that cannot be converted. No real feature has this value."""
 
@@ -51,7 +51,7 @@ def is_missing(cell: str) -> bool:
 
 
 def missing_texts(cells: Cells, said: Mapping[str, str] = MappingProxyType({})) -> npt.NDArray[np.bool_]:
-    """Marks which of ``cells.texts`` mean a missing value. ``said`` has the user's replacements for single texts."""
+    """Returns a mask of the ``cells.texts`` that mean a missing value. ``said`` maps texts to their replacements."""
     if said or not cells.plain:
         gaps = [said[text] == "" if text in said else is_missing(text) for text in cells.texts]
         return np.array(gaps, dtype=np.bool_)
@@ -61,14 +61,14 @@ def missing_texts(cells: Cells, said: Mapping[str, str] = MappingProxyType({})) 
 
 
 class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", tag="number"):
-    """A column of numbers.
+    """Rules that convert a numeric column to features.
 
     Args:
         name: Name of the column, and of its feature.
         decimal: The decimal sign of the column; empty if it differs from text to text.
-        texts: Values of single texts. They come before all other rules; None is a missing value.
+        texts: Numbers that the user gave for particular cell texts; None means missing. They override all other rules.
         median: Median of the known values. It replaces missing ones.
-        marked: Whether a second feature, ``NAME missing``, marks the gaps.
+        marked: Whether a second feature, ``NAME missing``, marks the missing values.
     """
 
     name: str
@@ -83,7 +83,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         return (self.name, f"{self.name} missing") if self.marked else (self.name,)
 
     def values(self, cells: Cells) -> Floats:
-        """Returns one number for each of ``cells.texts``: NaN if missing, ``UNKNOWN`` if it is no number."""
+        """Returns one number for each of ``cells.texts``: NaN if missing, ``UNKNOWN`` if it is not a number."""
         if cells.plain and not self.texts and (self.decimal != "," or cells.typed is None):
             fast = _plain_values(cells.texts, self.decimal)
             if fast is not None:
@@ -113,7 +113,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         return UNKNOWN if read is None else read.value
 
     def columns(self, cells: Cells, values: Floats | None = None) -> list[Floats]:
-        """Returns the values of each feature, shape (n,) each; ``UNKNOWN`` where a text is no number.
+        """Converts the column to one array per feature. Cells that are not numbers become ``UNKNOWN``.
 
         Args:
             cells: The column.
@@ -126,7 +126,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
 
 
 def _plain_values(texts: list[str], decimal: str) -> Floats | None:
-    """Returns the values of texts that are all plain numbers or empty; None if some are not."""
+    """Fast path: parses all texts with ``float``, empty ones as NaN. Returns None if any needs the full parser."""
     if decimal == "," and any("." in text for text in texts):
         return None
     try:
@@ -170,7 +170,7 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         return np.array(found, dtype=np.int64)
 
     def columns(self, cells: Cells) -> list[Floats]:
-        """Returns the values of each feature, shape (n,) each; ``UNKNOWN`` where a text is no category."""
+        """One-hot encodes the column, with one array per feature. Cells of an unseen category become ``UNKNOWN``."""
         places = self.places(cells)
         first = 1 if len(self.categories) == 2 else 0
         return [
@@ -187,9 +187,9 @@ class NewRows:
     """Features of new rows, converted by the same rules as the training table.
 
     Args:
-        features: Shape (m, d). Only rows that can be scored.
-        kept: Shape (m,). Their numbers in the new table, from 0.
-        problems: One sentence for each text that was not in the training table, with its lines.
+        features: Features of the m rows that could be converted, shape (m, d).
+        kept: Indices of these rows in the new table, shape (m,).
+        problems: One sentence for each text that could not be converted, with its line numbers.
     """
 
     features: Floats
@@ -203,7 +203,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
     Args:
         label: Name of the label column. New rows need no such column.
         classes: The classes, in the order of the model's outputs.
-        columns: One reading for each column that became features.
+        columns: Conversion rules for each column that the model uses.
         version: Format version of this record.
     """
 
@@ -214,7 +214,7 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def label_space(self) -> LabelSpace:
-        """The classes as a label space."""
+        """The classes of the label column, as a ``LabelSpace``."""
         return LabelSpace(classes=self.classes)
 
     @property
@@ -223,14 +223,14 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
         return tuple(name for column in self.columns for name in column.features)
 
     def apply(self, rows: Rows, *, decimal: str | None = None) -> NewRows:
-        """Reads other rows as the training table was read.
+        """Converts new rows to features, by the same rules as the training table.
 
         Args:
             rows: Another table. Its columns can have another order, and there can be more of them.
             decimal: Decimal sign of ``rows``. Default: the sign evident from its numbers, or the training table's.
 
         Raises:
-            ConfigurationError: Columns are missing; names all of them.
+            ConfigurationError: Columns are missing. The message names the first ten.
         """
         place = {name: i for i, name in reversed(list(enumerate(rows.names)))}
         loose = {_loose(name): i for name, i in reversed(list(place.items()))}

@@ -1,7 +1,8 @@
 """Reads a text table: encoding, separator, quotes and header.
 
-The separator is detected among , ; tab and |, with the space as a last resort. It should split the first records into
-equally many fields, at least two. Ties go to the fewest lines above the header, then to the most fields.
+The separator is detected among , ; tab and |, with the space as a last resort. A candidate should split the first
+records into the same number of fields, at least two. If several do, the one that finds the header earliest wins, and
+then the one that gives the most fields.
 """
 
 from __future__ import annotations
@@ -32,15 +33,15 @@ _MAX_CELL = 1 << 20
 
 
 def read(path: str | Path, *, encoding: str | None = None, separator: str | None = None) -> Rows:
-    """Reads a text file.
+    """Reads a CSV file or another delimited text file as a table.
 
     Args:
         path: The file; it can be packed by gzip or zip.
-        encoding: A name that Python knows; None if it is to be detected.
-        separator: One of ``SEPARATORS``; None if it is to be detected.
+        encoding: Name of the text encoding; None if it is to be detected.
+        separator: Field separator, one of ``SEPARATORS``; None if it is to be detected.
 
     Raises:
-        ConfigurationError: The file cannot be read with certainty; the text says what to do.
+        ConfigurationError: The file is unreadable or ambiguous. The message says what to do.
     """
     found = content(path)
     if found.kind != "text":
@@ -49,7 +50,7 @@ def read(path: str | Path, *, encoding: str | None = None, separator: str | None
 
 
 def parse(data: bytes, *, encoding: str | None = None, separator: str | None = None, label: str | None = None) -> Rows:
-    """Reads the bytes of a text file. ``label`` is a column that the header is known to have."""
+    """Parses a delimited text file into a table. ``label``, the label column's name, helps to find the header."""
     if separator is not None and separator not in SEPARATORS:
         raise ConfigurationError(f"{separator!r} given; one of , ; | or a tab is possible", field="data.separator")
     name, notes = encoding_of(data, encoding)
@@ -63,7 +64,7 @@ def parse(data: bytes, *, encoding: str | None = None, separator: str | None = N
             raise ConfigurationError(f"the first {SAMPLE} lines are empty; remove them", field=FIELD)
         raise ConfigurationError("the file is empty; a header line and one row for each person are needed", field=FIELD)
     chosen, header = _separator(sample[skipped:], separator, label)
-    check_size(data.count(b"\n") - header.line, len(header.names))  # at once, before the long part
+    check_size(data.count(b"\n") - header.line, len(header.names))  # fail before the slow parsing
     lines = _lines(data, name)
     for _ in range(skipped):
         next(lines)
@@ -88,7 +89,7 @@ def _separator(sample: list[str], given: str | None, label: str | None) -> tuple
     troubles: list[ConfigurationError] = []
     for candidate in [given] if given else [*SEPARATORS, " "]:
         if candidate == " " and found:
-            break  # R's write.table puts spaces between fields; elsewhere they are within them
+            break  # R's write.table puts spaces between fields; in other files, spaces belong to the fields
         try:
             records = _sample_records(sample, candidate)
         except ConfigurationError as exc:

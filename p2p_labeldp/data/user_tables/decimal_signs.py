@@ -14,7 +14,7 @@ from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.data.user_tables.number_formats import Signs, number, signs
 from p2p_labeldp.errors import ConfigurationError
 
-SAMPLE = 50  # different texts that show whether a column holds numbers
+SAMPLE = 50  # distinct texts that are sampled to decide whether a column holds numbers
 
 
 def decimal_signs(
@@ -73,7 +73,7 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
     points = next(((name, one.either_point) for name, one in seen.items() if one.either_point), None)
     if points and not commas:
         small = any(one.small for one in seen.values())
-        if separator == "," or not small:  # whole numbers beside them would be thousands without a point
+        if separator == "," or not small:  # next to values such as 900, 4.100 could mean 4100
             notes = (
                 [] if separator == "," else _noted(points[0], seen[points[0]], ".", because="no value shows another")
             )

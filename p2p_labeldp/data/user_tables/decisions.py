@@ -23,8 +23,8 @@ class Decision:
 
     Args:
         summary: The column as ``look`` shows it.
-        reading: How it becomes features; None if it is left out or a question is open.
-        features: Values of the reading's features, shape (n,) each.
+        reading: Rules that convert the column to features; None if it is left out or a question is open.
+        features: The resulting features, shape (n,) each.
         findings: Notes and questions for the user.
     """
 

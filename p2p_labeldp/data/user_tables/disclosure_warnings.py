@@ -74,9 +74,9 @@ def diagnostics(
     """Names single features that determine the label. Reads labels, so its lines are for the local screen only.
 
     Args:
-        features: Shape (n, d).
+        features: Feature matrix, shape (n, d).
         names: Names of the features.
-        labels: Shape (n,).
+        labels: Class index of each row, shape (n,).
     """
     step = -(-len(labels) // _MOST_ROWS)
     features, labels = features[::step], labels[::step]

@@ -25,15 +25,15 @@ _PRINTED = bytes({9, 10, 12, 13, *range(32, 256)})  # all bytes except control c
 def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
     """Returns the name of the encoding, and a note if it is a guess.
 
-    A byte order mark or a pattern of zero bytes decides. Otherwise it is UTF-8 if all bytes fit, else Windows-1252,
-    else Latin-1.
+    A byte order mark or a pattern of zero bytes decides. Without these, the first of UTF-8, Windows-1252 and Latin-1
+    that decodes all bytes is chosen.
 
     Args:
         data: The whole file.
         given: The encoding that the user gives.
 
     Raises:
-        ConfigurationError: The file is not text, has an endless line, or has another encoding than the given one.
+        ConfigurationError: The file is not text, has an overlong line, or is not in the given encoding.
     """
     if given is not None:
         return _checked(data, given), []
@@ -85,7 +85,7 @@ def _checked(data: bytes, given: str) -> str:
 
 
 def _fits(data: bytes, name: str) -> bool:
-    """Returns whether all bytes can be decoded. Looks at one part after another, so no second copy is made."""
+    """Returns whether all bytes can be decoded. Decodes in chunks, to avoid a second copy of the file."""
     decoder = codecs.getincrementaldecoder(name)()
     for start in range(0, len(data), MAX_LINE):
         part = data[start : start + MAX_LINE]

@@ -1,9 +1,9 @@
 """Decides how each feature column of a table is read. The decisions never depend on labels.
 
-A numeric column becomes one feature. Its gaps are filled with its median and marked in a column of their own. A column
-of a few texts becomes a 0/1 column for each text, or one column if there are two. Three kinds of columns are left out,
-each with a note: columns that never change, identifiers, and columns of too many texts. A question is asked where only
-the owner of the table can know the answer: numbers mixed with words, and columns that are mostly empty.
+A numeric column becomes one feature. Its missing values are replaced by the median and marked in an extra feature. A
+column of a few texts becomes a 0/1 column for each text, or one column if there are two. Three kinds of columns are
+left out, each with a note: columns that never change, identifiers, and columns of too many texts. A question is asked
+where only the owner of the table can know the answer: numbers mixed with words, and columns that are mostly empty.
 """
 
 from __future__ import annotations
@@ -51,8 +51,8 @@ class Features:
         columns: Their values, shape (n,) each.
         source: Name of the table's column that each feature came from.
         notes: Remarks for the user, one line each.
-        readings: How the columns are read that became features.
-        summaries: How every column is read, the label excepted.
+        readings: Conversion rules for each column that is used.
+        summaries: Summary of each column except the label.
         findings: The notes, and the questions that are open.
     """
 
@@ -65,7 +65,7 @@ class Features:
     findings: list[Finding] = field(default_factory=list)
 
     def add(self, name: str, values: Floats, source: str) -> None:
-        """Appends a feature."""
+        """Appends a feature that was derived from the table's column ``source``."""
         self.names.append(name)
         self.columns.append(values)
         self.source.append(source)
@@ -76,10 +76,10 @@ class Features:
 
 
 def features(rows: Rows, *, label: str, choices: Choices) -> Features:
-    """Reads all columns except the label.
+    """Converts all columns except the label to features.
 
     Raises:
-        UnsettledTable: Questions are open. The error names all of them.
+        UnsettledTable: The table is ambiguous. The error lists all questions to the user.
         ConfigurationError: ``choices`` names a column that does not exist, or no column can be a feature.
     """
     found = examine(rows, label=label, choices=choices)
@@ -89,7 +89,7 @@ def features(rows: Rows, *, label: str, choices: Choices) -> Features:
 
 
 def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
-    """Reads all columns except the label. A column with an open question gets a finding instead of a feature."""
+    """Converts all columns except the label to features. For an ambiguous column, records a question to the user."""
     left_out = columns_named(choices.leave_out, rows, "data.leave_out")
     kept = columns_named(choices.keep, rows, "data.keep")
     chosen = column_choices(choices.read, rows)

@@ -75,10 +75,10 @@ def content(path: str | Path, *, member: str | None = None) -> Content:
 
     Args:
         path: The file.
-        member: Which file of a zip archive; None if there is only one.
+        member: Name of the file to read from a zip archive; None if there is only one.
 
     Raises:
-        ConfigurationError: The file cannot be read, is too large, or is no table; the text says how to export one.
+        ConfigurationError: The file cannot be read, is too large, or is not a table. The message says what to do.
     """
     file = Path(path)
     try:

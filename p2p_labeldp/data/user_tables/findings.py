@@ -19,11 +19,10 @@ class Finding:
     Args:
         text: The sentence. It names the column and, where one cell is meant, its value and line.
         column: Name of the column; None if the whole table is meant.
-        answer: Options of the command line that settle it, as arguments. ``look`` puts them into its command.
-        open: Whether the table cannot be used before this is settled.
-        reads_labels: Whether the sentence depends on single labels. Then it is for the screen of the user and
-            is stored nowhere.
-        field: Key of the configuration that an error names.
+        answer: Command-line arguments that would resolve it. ``look`` adds them to the command that it suggests.
+        open: Whether it is a question that the user must answer before the table can be used.
+        reads_labels: Whether the sentence depends on individual labels. If so, it is shown but never saved.
+        field: Configuration key to name if the question is raised as an error.
     """
 
     text: str
@@ -41,9 +40,9 @@ class ColumnSummary:
     Args:
         name: Name of the column.
         kind: ``number``, ``category``, ``label`` or ``left out``.
-        categories: The different texts of a category or label.
-        minimum: Smallest value of a number.
-        maximum: Largest value of a number.
+        categories: Distinct texts of a categorical column or of the label column.
+        minimum: Smallest value of a numeric column.
+        maximum: Largest value of a numeric column.
         missing: Number of rows without a value.
         why: The reason for which a column is left out.
     """

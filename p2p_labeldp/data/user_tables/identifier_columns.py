@@ -1,7 +1,7 @@
 """Detects columns that identify rows, such as patient numbers, by name and by values.
 
-Names are split into words first: ``PatientenNr``, ``patient_id``, ``case number``. A column is left out if it has such
-a name, or numbers the rows consecutively. Values that merely all differ only get a note, because incomes can do so too.
+A column is left out if it numbers the rows consecutively, or has a name such as ``PatientenNr``, ``patient_id`` or
+``case number``. A column whose values are merely all distinct gets only a note, because incomes can be distinct too.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ import re
 import numpy as np
 import numpy.typing as npt
 
-FEW = 10  # different numbers, below which a column called an identifier is a category
-MIN_ROWS = 20  # rows, below which numbers that all differ say little
+FEW = 10  # with fewer distinct values, a name like an id does not make a column an identifier
+MIN_ROWS = 20  # with fewer rows, values are often all distinct by chance
 EXPECTED_REPEATS = 3
 """Distinct values are suspicious if random ones would have this many repeats. No repeat then has probability e^-3."""
 SPREAD = 50  # distinct values are also suspicious if their range is this many times the number of rows
@@ -40,8 +40,8 @@ def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int) -> b
 
     Args:
         name: Name of the column.
-        values: Shape (m,), m >= 1: its values without the missing ones, finite. Repeated values do not matter.
-        rows: Rows of the table.
+        values: The column's values without the missing ones: finite, and at least one. Repeated values do not matter.
+        rows: Number of rows in the table.
     """
     values = np.unique(values)
     different = len(values)

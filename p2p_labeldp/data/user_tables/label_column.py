@@ -35,7 +35,7 @@ class Labels:
     """Classes and labels that were read from the label column.
 
     Args:
-        indices: Shape (n,). Index of each row's class, -1 where there is no label.
+        indices: Index of each row's class, shape (n,); -1 where there is no label.
         space: The classes; None if a question about them is open.
         missing: Number of rows without a label.
         findings: Notes and questions for the user.
@@ -53,7 +53,7 @@ def labels(
     """Reads a label column. Returns each row's class index (-1 without a label), the classes, and notes.
 
     Raises:
-        ConfigurationError: The classes are uncertain; the text says what to do.
+        ConfigurationError: The classes are ambiguous. The message says what to do.
     """
     found = examine(cells, name=name, classes=classes)
     if found.space is None:
@@ -75,7 +75,7 @@ def examine(
         column: The cells.
         name: Name of the column.
         classes: The classes that the user gives.
-        choice: The user's replacements for single texts.
+        choice: The user's replacements for particular cell texts.
         place: Returns the location of a row, for messages.
 
     Raises:
@@ -183,7 +183,7 @@ def _given(classes: tuple[str, ...]) -> LabelSpace:
 
 
 def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | None, list[Finding]]:
-    """Derives the classes from the labels that occur. Returns them, or None if a question is open, and the findings."""
+    """Derives the classes from the labels. Returns the classes (None if ambiguous), and notes and questions."""
     name, rows = questions.name, sum(counts.values())
     numeric = all(_number(text) is not None for text in counts)
     same, unsure = ({}, []) if numeric else merged(counts)

@@ -11,7 +11,7 @@ NEIGHBOURS = 3.0
 """Distance up to which values near a code are codes too: 998 and 997 often mean "refused" or "does not apply"."""
 FAR = 3.0
 """Factor by which a positive code must exceed all other values. A negative code must be the only negative value."""
-MIN_VALUES = 5  # different values, below which numbers are themselves codes
+MIN_VALUES = 5  # with fewer other values, the column itself probably consists of category codes
 
 
 def missing_codes(values: Floats) -> list[float]:

@@ -198,7 +198,7 @@ def _limits(column: Column, unusual: dict[int, Number | None]) -> list[Finding]:
 
 
 def _dates(column: Column, values: Floats) -> list[Finding]:
-    """Notes numbers that are probably dates: spreadsheets count days from the end of 1899."""
+    """Returns a note if the values look like spreadsheet dates, which count days from the end of 1899."""
     first, last = float(values.min()), float(values.max())
     if not (DATES[0] <= first < last <= DATES[1] and last - first <= MAX_DAYS and (values % 1 == 0).all()):
         return []
@@ -212,7 +212,7 @@ def _dates(column: Column, values: Floats) -> list[Finding]:
 
 
 def _missing_codes(column: Column, values: Floats) -> list[Finding]:
-    """Asks whether a number such as 999 means a missing value."""
+    """Returns a note for each value, such as 999, that may be a code for a missing value."""
     numbers = missing_codes(values[~np.isnan(values)])
     if not numbers:
         return []

@@ -1,6 +1,6 @@
-"""Numbers as people write them: with decimal commas, thousands, currencies, units and limits.
+"""Parses numbers with decimal commas, thousands separators, currencies, units and limits such as <0.3.
 
-``number`` reads one text once the decimal sign is known. ``signs`` says what texts prove about the decimal sign.
+``number`` reads one text once the decimal sign is known. ``signs`` collects evidence for a column's decimal sign.
 """
 
 from __future__ import annotations
@@ -55,11 +55,11 @@ class Number:
 
 
 def number(text: str, decimal: str) -> Number | None:
-    """Reads a text, or returns None if it is not a finite number.
+    """Parses a number such as "1,005.5", "12 kg" or "<0.3". Returns None if it is not a finite number.
 
     Args:
         text: Text of a cell.
-        decimal: ``.`` or ``,``; empty to infer the sign from ``text``.
+        decimal: The decimal sign, ``.`` or ``,``; empty to infer it from ``text``.
     """
     found = _TEXT.fullmatch(text if text.isascii() else unicodedata.normalize("NFKC", text))  # wide digits
     if found is None:

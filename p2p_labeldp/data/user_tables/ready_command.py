@@ -17,7 +17,7 @@ ROUNDS = 4
 
 
 def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
-    """Returns the user's options, extended by the suggested answers of the findings."""
+    """Returns the user's options for reading a table, plus the options that ``findings`` suggest."""
     leave_out, read = list(choices.leave_out), list(choices.read)
     decimal = choices.decimal
     for finding in findings:
@@ -32,7 +32,7 @@ def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
 
 
 def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]) -> tuple[Look, Choices]:
-    """Applies the suggested answers and examines the table again, until no new answer is suggested.
+    """Examines a table repeatedly, each time with the options that the last pass suggested, until none is new.
 
     Args:
         first: Result of examining the table with ``choices``.
@@ -52,7 +52,7 @@ def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]
 
 
 def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
-    """Adds to ``first`` the notes and questions that would appear only after its questions are answered.
+    """Extends the examination of a table (``first``) by the notes and questions that its answers would bring up.
 
     Returns:
         The extended result, and options that answer all questions (None if a question has no suggested answer).

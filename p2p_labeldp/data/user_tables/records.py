@@ -1,4 +1,4 @@
-"""Collects the records of a file into columns, part by part."""
+"""Collects the records of a file into columns, batch by batch."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ class Records:
 
     Args:
         columns: One for each field of a record.
-        lines: Shape (n,). Line on which each row ends.
-        ragged: Records with another number of fields, and their lines. They are in no column.
+        lines: Line on which each row ends, shape (n,).
+        ragged: Records with too few or too many fields, and their line numbers. They are left out of ``columns``.
     """
 
     columns: list[Cells]

@@ -10,12 +10,12 @@ from p2p_labeldp.data.user_tables.cells import Cells
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rows:
-    """A table of text.
+    """A table as it was read from a file, with every cell still a text.
 
     Args:
         names: Names of the columns, each once.
-        columns: Their cells. Lists of texts are taken too.
-        separator: The character between fields; empty if the file has none, as a workbook.
+        columns: Their cells. Lists of texts are accepted too.
+        separator: The character between fields; empty for formats without one, such as workbooks.
         notes: How the file was read, where it was not obvious.
         lines: Line on which each row ends, counted from 1 at the top of the file; None if there is no file.
     """

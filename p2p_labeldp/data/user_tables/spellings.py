@@ -17,13 +17,13 @@ ABBREVIATIONS = {
 
 
 def folded(text: str) -> str:
-    """Normalises a text for comparison. Ignores case, extra spaces, a final full stop and the width of letters."""
+    """Normalises a text for comparison. Ignores case, extra spaces, a final full stop and full-width forms."""
     text = unicodedata.normalize("NFKC", text)
     return " ".join(text.split()).casefold().rstrip(".") or text
 
 
 def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, str]]]:
-    """Finds spellings of one text.
+    """Finds texts that differ only in case, spaces or a final full stop, such as "Yes" and "yes.".
 
     Args:
         counts: Number of rows of each text.

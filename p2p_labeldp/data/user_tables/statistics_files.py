@@ -21,7 +21,7 @@ _READERS = {"spss": "read_sav", "stata": "read_dta", "sas": "read_sas7bdat", "sa
 
 
 def read_statistics_file(content: Content) -> Rows:
-    """Reads a file whose columns have names and types of their own. Value labels, such as 1 = male, are applied.
+    """Reads an SPSS, Stata, SAS, Parquet or Feather file. Value labels, such as 1 = male, are applied.
 
     Raises:
         ConfigurationError: The file is damaged or too large, or the library for its kind is not installed.

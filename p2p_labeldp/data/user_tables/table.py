@@ -33,12 +33,12 @@ class UserTable:
     """A user's table, converted to features and labels.
 
     Args:
-        features: Shape (n, d). Public.
-        labels: Shape (n,), indices into ``label_space``.
+        features: Public feature matrix, shape (n, d).
+        labels: Private labels as indices into ``label_space``, shape (n,).
         label_space: The classes.
         names: Names of the features, length d.
-        notes: How it was read, and warnings. They say nothing about a single label.
-        reading: How its columns were read, to be applied to other rows; None if it was given as an array.
+        notes: Notes and warnings from reading the table. None of them depends on an individual label.
+        reading: Rules that convert new rows in the same way; None if the table was given as an array.
         columns: How each column was read, in the order of the file.
         findings: All notes. Some depend on single labels and must only be shown on the user's screen.
     """
@@ -59,7 +59,7 @@ class UserTable:
         """Splits the table into held-out rows and one training row per peer. The shuffle depends only on the seed.
 
         Raises:
-            ConfigurationError: A share out of range, or too few rows.
+            ConfigurationError: ``test_share`` is out of range, or the table has too few rows.
         """
         if not 0 < test_share < 1:
             raise ConfigurationError(
@@ -107,12 +107,12 @@ class Look:
         return tuple(finding for finding in self.findings if finding.open)
 
     def again(self, choices: Choices) -> Look:
-        """Looks at the same rows with other choices. The file is not read again."""
+        """Examines the same table with other options. The file is not read again."""
         return look_at(self.rows, label=self.label, choices=choices)
 
 
 def load(path: str | Path, *, label: str, choices: Choices | None = None) -> UserTable:
-    """Reads a table.
+    """Reads a table from a file and converts it to features and labels.
 
     Args:
         path: The file, of any kind that ``table_files`` reads.
@@ -121,7 +121,7 @@ def load(path: str | Path, *, label: str, choices: Choices | None = None) -> Use
 
     Raises:
         UnsettledTable: The table is ambiguous. The error lists all questions to the user.
-        ConfigurationError: The file cannot be read, or names do not exist.
+        ConfigurationError: The file cannot be read, or a named column does not exist.
     """
     found = look(path, label=label, choices=choices)
     if found.table is None:
@@ -130,7 +130,7 @@ def load(path: str | Path, *, label: str, choices: Choices | None = None) -> Use
 
 
 def look(path: str | Path, *, label: str | None = None, choices: Choices | None = None) -> Look:
-    """Reads a table and returns how it is read, with notes and questions. Open questions raise no error.
+    """Examines a table file and reports how each column is read. Ambiguities become questions, not errors.
 
     Args:
         path: The file.
@@ -138,7 +138,7 @@ def look(path: str | Path, *, label: str | None = None, choices: Choices | None 
         choices: The user's options for reading the table.
 
     Raises:
-        ConfigurationError: The file cannot be read, or names do not exist.
+        ConfigurationError: The file cannot be read, or a named column does not exist.
     """
     options = choices or Choices()
     return look_at(table_files.read(path, choices=options, label=label), label=label, choices=options)
@@ -201,11 +201,11 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
 
     Args:
         features: Finite numbers, or a data frame, whose columns are read like those of a file.
-        labels: Numbers or words.
+        labels: Label of each row, as numbers or texts.
         classes: The classes; read from ``labels`` if not given.
 
     Raises:
-        ConfigurationError: Shapes that do not fit, missing numbers, or no classes.
+        ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
     """
     cells = [_text(one) for one in np.asarray(labels, dtype=object).ravel().tolist()]
     names = getattr(features, "columns", None)

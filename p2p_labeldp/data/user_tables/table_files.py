@@ -17,7 +17,7 @@ ENDINGS = (
 
 
 def read(path: str | Path, *, choices: Choices | None = None, label: str | None = None) -> Rows:
-    """Reads a table.
+    """Reads a text file, workbook or statistics file as a table of texts. The file's content decides the format.
 
     Args:
         path: The file.
@@ -25,7 +25,7 @@ def read(path: str | Path, *, choices: Choices | None = None, label: str | None 
         label: Column of the label, if known. It helps to find the header and the sheet.
 
     Raises:
-        ConfigurationError: The file cannot be read with certainty; the text says what to do.
+        ConfigurationError: The file is unreadable or ambiguous. The message says what to do.
     """
     options = choices or Choices()
     found = content(path, member=options.sheet)

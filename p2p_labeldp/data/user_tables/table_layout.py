@@ -28,9 +28,9 @@ class Header:
 
     Args:
         place: Number of records above it.
-        line: Its last line.
+        line: Number of the line on which it ends.
         names: The names, as written.
-        notes: What stands above it, if anything.
+        notes: Notes for the user, for example about a title above the header.
     """
 
     place: int
@@ -103,15 +103,15 @@ def _text(cell: object) -> str:
 
 
 def table_of(parts: Iterable[Part], header: Header, *, separator: str = "") -> Table:
-    """Reads everything below the header.
+    """Collects the rows below the header into columns, without lines such as totals and footnotes.
 
     Args:
-        parts: All records of the file, the header among them.
-        header: Where it is.
+        parts: All records of the file in batches, including the header.
+        header: Position and column names of the header.
         separator: Name of the field separator, for error messages.
 
     Raises:
-        ConfigurationError: Lines have another number of fields than the header, or there are no rows.
+        ConfigurationError: A line has more or fewer fields than the header, or there are no rows.
     """
     notes = list(header.notes)
     found = collected(_below(parts, header.line), len(header.names))

@@ -27,7 +27,7 @@ _DIMENSION = re.compile(rb'<dimension ref="(?:[A-Z]+\d+:)?([A-Z]+)(\d+)"')
 
 
 def read_workbook(content: Content, *, sheet: str | None, label: str | None) -> Rows:
-    """Reads one sheet.
+    """Reads one sheet of a workbook as a table of texts.
 
     Args:
         content: The workbook.

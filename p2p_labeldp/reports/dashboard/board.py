@@ -68,7 +68,7 @@ _BY_CLUSTER = (Joined, Committed, Asked, Held, Reported, Accepted)
 
 
 class Kind(StrEnum):
-    """Kind of the round, which decides what may be shown."""
+    """Whether a round is seeded, unseeded or deployed. This decides which events the dashboard may show."""
 
     STUDY = "study"
     """A seeded run, which has no privacy to protect."""
@@ -292,7 +292,7 @@ class Board:
             self._draw(event.peer, event.outcome.value)
 
     def _draw(self, peer: int, step: str, *, mate: Name | None = None) -> None:
-        """Changes a peer in the graph: cluster, last step, selected member, and whether it has an answer."""
+        """Updates a peer's node in the graph: its cluster, last step, whom it asked, and whether it has an answer."""
         node = self._cell(f"peer/{peer}", lambda: [None, "", None, False])
         node[0] = self._cluster_of.get(peer)
         if step not in ("listed", "accepted") or node[1] in ("reported", ""):  # not replaced by the learner's steps
@@ -311,7 +311,7 @@ class Board:
             self._cell(f"time/{number}", dict)["met"] = share
 
     def _count_records(self, cluster: int) -> None:
-        """Sets how many records the peers of a cluster had when its roster was signed."""
+        """Updates a cluster's gossip statistics: how many members each peer had discovered in time for the roster."""
         row, found = self._cluster(cluster), self._records.get(cluster, ())
         if found:
             row.update(gathered=len(found), least=min(found), most=max(found))

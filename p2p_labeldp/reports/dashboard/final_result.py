@@ -12,7 +12,7 @@ from p2p_labeldp.results.result import Result, ViewResult
 
 
 def closing_of(result: Result) -> dict[str, Any]:
-    """Returns the result with numbers as text. Upper bounds are rounded up.
+    """Formats the result of a round for the dashboard. Upper bounds are rounded up.
 
     ``guarantee`` is a list of (adversary, epsilon, delta), and ``remarks`` are notes that must be shown with it.
     """

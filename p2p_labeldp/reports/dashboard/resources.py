@@ -37,7 +37,7 @@ def look(root: int, *, proc: Path = PROC) -> dict[str, float]:
 
 
 def _stat(line: str) -> tuple[int, float]:
-    """Returns the parent's id, and the CPU time including ended children (proc_pid_stat(5))."""
+    """Parses ``/proc/PID/stat``. Returns the parent's process id, and the CPU seconds including ended children."""
     fields = line.rpartition(")")[2].split()  # the process name can contain any characters
     return int(fields[1]), sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 

@@ -46,7 +46,7 @@ LOOPBACK = "127.0.0.1"
 PORT = 7880
 """Default port. If it is in use, another one is chosen."""
 MAX_VIEWERS = 16
-MAX_CONNECTIONS = 64  # the round needs open files of the same process
+MAX_CONNECTIONS = 64  # leaves file descriptors for the round, which runs in the same process
 TELL_SECONDS = 0.25
 HEARTBEAT_SECONDS = 10.0  # between writes without changes, which detect disconnected viewers
 SLOW_SECONDS = 30.0  # until a viewer that does not read is disconnected
@@ -63,7 +63,7 @@ _HEADERS = {
 
 
 class _Server(web.Server):
-    """A server that closes the oldest connection without a viewer when it has too many.
+    """Web server that limits its connections, by closing the oldest ones that are not streaming events.
 
     Args:
         answer: Handler of requests.
@@ -89,7 +89,7 @@ class _Server(web.Server):
 
 
 class Dashboard:
-    """The dashboard of one round, created by :func:`serving`. It is a ``Progress`` that an engine reports to.
+    """The dashboard of one round, created by :func:`serving`. The engine reports its progress to this object.
 
     Args:
         board: The values to show.
@@ -100,7 +100,7 @@ class Dashboard:
         self._board = board
         self._host = host
         self._lock = threading.Lock()  # protects the board, which two threads use
-        self._token = secrets.token_hex(8)  # marks versions of this command
+        self._token = secrets.token_hex(8)  # distinguishes this round's event ids from those of other rounds
         self._viewers: dict[asyncio.Task[None], web.RequestHandler] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._stop = asyncio.Event()
@@ -125,7 +125,7 @@ class Dashboard:
                 self._board.know(records)
 
     def watch(self, host: Host) -> None:
-        """Adds a party whose number of known peers is shown."""
+        """Makes the dashboard show how many peers ``host``, such as a deployed learner, has discovered."""
         self._hosts.append(host)
 
     def learning(self) -> None:

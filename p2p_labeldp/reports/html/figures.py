@@ -81,7 +81,7 @@ def by_size(run: SavedRun, *, key: str) -> str:
 
 
 def profile(run: SavedRun, found: Profile, *, key: str) -> str:
-    """Draws delta of the worst cluster by epsilon. Returns an empty text if no curve is known."""
+    """Plots delta against epsilon for the least private cluster. Returns an empty text if no curve is known."""
     if not found.learner and not found.local:
         return ""
     cluster = found.cluster
@@ -107,7 +107,7 @@ def profile(run: SavedRun, found: Profile, *, key: str) -> str:
 
 
 def measured(bands: Sequence[Band], *, key: str) -> str:
-    """Draws measured lower bounds and exact values by cluster size."""
+    """Plots measured lower bounds and exact values of epsilon against cluster size."""
     description = (
         "Epsilon that the best test reached in many repeated rounds, and its exact maximum. A measured value is a"
     )

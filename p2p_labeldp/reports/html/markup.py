@@ -16,12 +16,12 @@ HYPHEN = "\N{NON-BREAKING HYPHEN}"
 
 
 def epsilon(value: float) -> str:
-    """Returns an epsilon, rounded up."""
+    """Formats an epsilon with three decimals, rounded up. Infinity becomes "unlimited"."""
     return "unlimited" if math.isinf(value) else places_up(value)
 
 
 def delta(value: float) -> str:
-    """Formats a delta, rounded up, followed by "(1 in N)". Its hyphen does not allow a line break."""
+    """Formats a delta, rounded up, followed by "(1 in N)". The exponent gets a non-breaking hyphen."""
     if value == 0:
         return "0"
     return f"{digits_up(value).replace('-', HYPHEN)} ({explanations.one_in(value)})"
@@ -42,7 +42,7 @@ def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | No
 
 
 def table(heads: Sequence[str], rows: Iterable[Sequence[str]], *, caption: str) -> str:
-    """Returns a table. Its first column has the names of the rows."""
+    """Returns an HTML table. Its first column has the names of the rows."""
     top = "".join(f'<th scope="col">{escape(head)}</th>' for head in heads) if any(heads) else ""
     body = "".join(
         f'<tr><th scope="row">{escape(row[0])}</th>' + "".join(f"<td>{escape(cell)}</td>" for cell in row[1:]) + "</tr>"

@@ -20,7 +20,7 @@ def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
 
     Args:
         runs: One or more runs.
-        measured: Saved measurements of each run; may be empty.
+        measured: Epsilons that the command ``measure`` saved for each run; may be empty.
     """
     title = "Label privacy report: " + ", ".join(run.name for run in runs)
     parts = [f"<h1>{escape(title)}</h1>", _introduction()]

@@ -60,12 +60,12 @@ NOT_PROTECTED = (
 
 
 def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> str:
-    """Returns the sections of one run.
+    """Returns the HTML that describes one run: warnings, guarantees, accuracy, clusters and settings.
 
     Args:
         run: The run.
         key: Prefix of the ids of its figures.
-        bands: Saved measurements; may be empty.
+        bands: Epsilons that the command ``measure`` saved, one entry per cluster size; may be empty.
         headed: Whether the run's name is the heading.
     """
     level = 3 if headed else 2
@@ -115,7 +115,7 @@ def _what(run: SavedRun) -> str:
 
 
 def flips(clusters: Sequence[ClusterResult]) -> str:
-    """Returns the probability that a label was changed, or its range over the clusters."""
+    """Formats the flip probability as a percentage, or as a range if it differs between the clusters."""
     found = [cluster.flip_probability for cluster in clusters if cluster.flip_probability is not None]
     if not found:
         return "differs by cluster"

@@ -56,7 +56,7 @@ class Row:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Drawing:
-    """A chart without its frame.
+    """The content of a chart, without the enclosing ``svg`` element.
 
     Args:
         parts: SVG elements.
@@ -84,10 +84,10 @@ def framed(drawn: Drawing, *, key: str, title: str, description: str) -> str:
 def curves(
     series: Sequence[Series], *, x_label: str, y_label: str, x_log: bool = False, y_log: bool = False
 ) -> Drawing:
-    """Draws series over two axes.
+    """Draws a line or scatter chart with axes and a legend.
 
     Args:
-        series: The series.
+        series: The curves and sets of points to draw.
         x_label: Quantity and unit of x.
         y_label: Quantity and unit of y.
         x_log: Whether the x axis is logarithmic.
@@ -208,7 +208,7 @@ def _line(style: str, placed: Sequence[tuple[float, float]]) -> str:
 
 
 def _mark(style: str, x: float, y: float) -> str:
-    """Draws a disc, or a square for ``local``, so that the marks differ without colour too."""
+    """Draws a data point: a square for the style ``local``, otherwise a disc, so that they differ without colour."""
     if style == "local":
         return f'<rect class="mark {style}" x="{x - 4:.1f}" y="{y - 4:.1f}" width="8" height="8"/>'
     return f'<circle class="mark {style}" cx="{x:.1f}" cy="{y:.1f}" r="4.5"/>'

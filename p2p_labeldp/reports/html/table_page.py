@@ -1,7 +1,7 @@
 """Page of the command ``look``: how a table is read, and what to settle first.
 
-It holds totals and texts of the table. Remarks that depend on single labels are not on it, so it can be shown to others
-who may see the features.
+The page shows counts and cell texts of the table. It omits notes that depend on individual labels, so it can be shown
+to anyone who may see the features.
 """
 
 from __future__ import annotations

@@ -94,13 +94,13 @@ def reconstructed(record: Mapping[str, Any]) -> list[RenderableType]:
 
 
 def paired(rows: Mapping[str, str]) -> Text:
-    """Returns lines with a name and a value each."""
+    """Formats names and their values as two aligned columns."""
     width = max(len(name) for name in rows) + 2
     return Text("\n".join(f"{name:<{width}}{value}" for name, value in rows.items()))
 
 
 def columns(*names: str, left: tuple[str, ...] = ()) -> Table:
-    """Returns an empty table without rules. All columns but those in ``left`` are aligned to the right."""
+    """Returns an empty table without borders. All columns except those in ``left`` are aligned to the right."""
     table = Table(box=None, padding=(0, 0, 0, 2), pad_edge=False, header_style="")
     for name in names:
         table.add_column(name, justify="left" if name in left else "right", no_wrap=True)
@@ -108,7 +108,7 @@ def columns(*names: str, left: tuple[str, ...] = ()) -> Table:
 
 
 def small(delta: float) -> str:
-    """Returns a delta, rounded up."""
+    """Formats a delta with three significant digits, rounded up."""
     return "0" if delta == 0 else digits_up(delta)
 
 

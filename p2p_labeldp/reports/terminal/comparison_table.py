@@ -15,7 +15,7 @@ CENTRAL = "inf: a trusted party sees the true labels"
 
 
 def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
-    """Returns the numbers of each mechanism, then its guarantee in words.
+    """Formats a comparison for the terminal: each mechanism's accuracy and epsilon, then its guarantee in words.
 
     Args:
         record: The comparison, as ``comparing.plain`` returns it.

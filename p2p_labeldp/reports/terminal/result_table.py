@@ -32,12 +32,12 @@ VIEWS = {
 
 
 def show(result: Result, *, title: str, file: IO[str]) -> None:
-    """Writes the table to ``file``, with colours if that is a terminal."""
+    """Prints a run's result to ``file``, with colours if that is a terminal."""
     Console(file=file, highlight=False, soft_wrap=True).print(render(result, title=title))
 
 
 def render(result: Result, *, title: str) -> RenderableType:
-    """Returns the table. The guarantees come last, because the end of the output stays visible."""
+    """Formats a run's result for the terminal. The guarantees come last, so that they stay on the screen."""
     parts: list[RenderableType] = [Text(title, style="bold")]
     if result.study:
         parts.append(Text(f"{STUDY} (anyone who knows seed {result.seed} can compute every flip)", style="bold red"))
@@ -78,7 +78,7 @@ def _summary(result: Result) -> Text:
 
 
 def _verdict(verdict: Verdict) -> Text:
-    """Formats the verdict, with the correct predictions per class of the model and of the majority-class baseline."""
+    """Formats whether the model is useful, with its correct predictions per class and the majority baseline's."""
     always = f"always {verdict.commonest}"
     rows = [("held-out rows", "found", always)]
     for one in verdict.classes:

@@ -1,9 +1,9 @@
 """An interval for the mean accuracy over trials that share rows.
 
-Each trial holds other rows out, but trains on most of the rows that the others train on. Trials are therefore not
+Each trial holds out different rows, but trains on most of the rows that the others train on. Trials are therefore not
 independent, and the usual interval of a mean is too narrow. Nadeau and Bengio ("Inference for the generalization
 error", Machine Learning 52, 2003, section 3) widen it: the variance of a mean of J trials is taken as (1/J + m/n) times
-that of a trial, m rows held out and n trained on. It is an approximation, and a good one in their experiments.
+that of a trial, for m held-out rows and n training rows. It is an approximation, and a good one in their experiments.
 """
 
 from __future__ import annotations

@@ -26,13 +26,13 @@ ONE_LABEL, ONE_ROW = "differ in one label", "differ in one row, its features inc
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Method:
-    """Description of one mechanism.
+    """Name and trust assumptions of one mechanism in a comparison.
 
     Args:
-        key: Name for programs; its ``mechanism.kind`` if it has one.
-        name: Name for people.
+        key: Machine-readable identifier; the value of ``mechanism.kind`` if it has one.
+        name: Name to display.
         trusted: Party that sees the true labels.
-        releases: Its output.
+        releases: Description of what the mechanism publishes.
         against: Adversary that its epsilon holds against.
         neighbours: How two neighbouring tables differ.
     """
@@ -112,7 +112,7 @@ STAGED: dict[str, Callable[[int, float], LabelMechanism]] = {
 def central_delta(roster_delta: float, trained_on: int) -> float:
     """Returns the delta of DP-SGD: the smaller of 1/``trained_on`` and resampling's delta in the smallest cluster.
 
-    A larger delta would allow the trainer, which sees all rows, to publish a random row.
+    With a delta above 1/``trained_on``, even publishing one random training row would meet the guarantee.
     """
     return min(roster_delta, 1 / trained_on)
 
@@ -120,23 +120,23 @@ def central_delta(roster_delta: float, trained_on: int) -> float:
 def trainer(*, epsilon: float, delta: float) -> DPSGD:
     """Returns the DP-SGD settings that exactly meet (``epsilon``, ``delta``) for tables that differ in one row.
 
-    Exchanging a row moves a clipped sum by up to twice the clip, and all steps see all rows: together they are one
-    Gaussian release, of mu = 2 sqrt(T) over the noise multiplier.
+    Replacing a row changes the sum of clipped gradients by at most twice the clipping norm. Every step uses all rows,
+    so T steps compose to one Gaussian mechanism with mu = 2 sqrt(T) / noise multiplier.
     """
     noise = 2 * math.sqrt(STEPS) / gaussian.largest_mu(epsilon, delta) * (1 + 1e-12)
     return DPSGD(noise_multiplier=noise, clip=CLIP, sampling_probability=1.0, steps=STEPS, learning_rate=LEARNING_RATE)
 
 
 def trainers_epsilon(chosen: DPSGD, delta: float) -> float:
-    """Returns the epsilon of a ``trainer`` at ``delta``."""
+    """Returns the epsilon at ``delta`` of full-batch DP-SGD with the settings ``chosen``, if one row is replaced."""
     return gaussian.epsilon(2 * math.sqrt(chosen.steps) / chosen.noise_multiplier, delta)
 
 
 def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
     """Trains with DP-SGD and returns the accuracy on the held-out rows.
 
-    The held-out rows standardise the features. If the training rows did, one row would change all others, and clipping
-    would not bound its effect.
+    The features are standardised with the mean and standard deviation of the held-out rows. With those of the training
+    rows, one row would change all others, and clipping would not bound its effect.
     """
     mean, deviation = split.test_features.mean(axis=0), split.test_features.std(axis=0)
     deviation = np.where(deviation > 0, deviation, 1.0)

@@ -23,14 +23,14 @@ class Compared:
     """Accuracy and guarantee of one mechanism in a comparison.
 
     Args:
-        key: Name for programs.
-        name: Name for people.
+        key: Machine-readable identifier of the mechanism.
+        name: Name to display.
         accuracy: Mean accuracy on held-out rows over the trials.
         low: Lower end of its confidence interval.
         high: Upper end.
         accuracies: Accuracy in each trial.
         epsilon: Upper bound, in the worst cluster of the worst trial; infinite without privacy.
-        delta: Delta of ``epsilon``.
+        delta: Delta at which ``epsilon`` holds.
         neighbours: How two neighbouring tables differ.
         against: Adversary that ``epsilon`` holds against.
         local_epsilon: Epsilon against all other parties together; infinite if one sees the true labels.
@@ -57,14 +57,14 @@ class Compared:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Comparison(Tabular):
-    """Results of all mechanisms.
+    """Results of comparing all mechanisms on the same data at the same epsilon.
 
     Args:
-        rows: Mechanisms with a guarantee, Algorithm 2 first; then the others.
-        epsilon: Target of each mechanism.
+        rows: Result of each mechanism: resampling first, the baselines without privacy last.
+        epsilon: Target epsilon of each mechanism.
         trained_on: Number of training rows in a trial.
         held_out: Number of held-out rows in a trial.
-        classes: Names of the labels.
+        classes: Names of the classes.
         cluster_sizes: Smallest and largest cluster size of all trials.
         trials: Number of trials.
         seed: Seed of the first trial; None for randomness of the operating system.

@@ -36,7 +36,7 @@ _TRAINER = 1
 
 @dataclass(slots=True)
 class _Tally:
-    """Totals of one mechanism's trials."""
+    """Accuracies of one mechanism's trials, and the largest epsilons and delta among them."""
 
     accuracies: list[float] = field(default_factory=list)
     epsilon: float = 0.0
@@ -66,9 +66,9 @@ def compare(
         seed: Seed of the first trial; each further trial takes the next number. None uses randomness of the operating
             system. The choice of held-out rows is always public.
         trials: Number of trials, 2 to 1000.
-        data_directory: As in ``experiment.prepare``.
+        data_directory: Directory with the files of image data sets.
         table: A user's table, in place of the configuration's data.
-        on_trial: Called with the number of each trial, from 1, once the trial is known to be possible.
+        on_trial: Called with the number of each trial, from 1, after its data are prepared and checked.
 
     Raises:
         ConfigurationError: The settings are invalid for one of the mechanisms.

@@ -1,9 +1,9 @@
 """Computes the guarantee, a measured lower bound and the accuracy for each cluster size.
 
-row        one cluster size: every number, and what it was computed with
-one_size   measures it
-saved_rows the file from which an interrupted sweep continues
-sweep      many sizes, in parallel
+- ``row``: results and settings for one cluster size
+- ``one_size``: measures one cluster size
+- ``saved_rows``: the file from which an interrupted sweep continues
+- ``sweep``: measures many sizes in parallel
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Computes the guarantees of one cluster size, audits its rounds, and measures the accuracy.
 
-Upper bounds come from ``accounting``, the lower bound from ``auditing``, which knows nothing of it. The audit runs the
+Upper bounds come from ``accounting``, the lower bound from ``auditing``, which is independent of it. The audit runs the
 population engine, real peers (as processes or on the virtual network), or a user's mechanism. Each size has its own
 round numbers or seeds, so sizes share no random choices.
 """
@@ -54,14 +54,16 @@ class Question:
     """Settings of a measurement.
 
     Args:
-        config: Its data, model, and flip probability or target; its clusters are replaced by those of each size.
-        trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with real peers, the clusters of one round.
+        config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
+            are ignored.
+        trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with the engines ``virtual`` and
+            ``processes``, as many clusters as fit into one round.
         seed: Seed of all random choices.
         confidence: Confidence of each lower bound.
         accuracy: Whether to measure the accuracy too.
         engine: Engine that runs the audited rounds.
-        peers: Largest number of real peers in one round.
-        mechanism: A user's mechanism in place of an engine, as ``own_mechanism`` names it.
+        peers: Largest number of peers in one round of these two engines.
+        mechanism: A user's mechanism in place of an engine, as ``module:object`` or ``file.py:object``.
         table: A user's table, in place of the configuration's data.
 
     Raises:
@@ -115,25 +117,25 @@ class Question:
             raise ConfigurationError(f"{self.confidence} given; above 0 and below 1 is needed", field="confidence")
 
     def network(self, size: int, flip: float) -> NetworkSource:
-        """Returns the source of audited rounds with real peers, for this cluster size and flip probability."""
+        """Returns an object that runs rounds for an audit on the engine ``virtual`` or ``processes``."""
         return NetworkSource(
             engine=self.engine, cluster_size=size, flip_probability=flip, seed=self.seed, peers=self.peers
         )
 
     def trials_at(self, size: int) -> int:
-        """Returns how many clusters of this size are audited. With real peers, it is rounded up to whole rounds."""
+        """Returns how many clusters of this size are audited. Engines with a network round up to fill each round."""
         if self.engine == POPULATION:
             return TRIALS if self.trials is None else self.trials
         return self.network(size, 0.25).whole_rounds(max(self.trials or 0, LEAST_TRIALS_OF_PEERS))
 
     @property
     def measured(self) -> tuple[str, int | None, str]:
-        """Values of the fields ``engine``, ``peers`` and ``mechanism`` in the rows of this measurement."""
+        """Identifies what is audited: the engine, its peers per round, and the fingerprint of a user's mechanism."""
         named = "" if self.mechanism is None else own_mechanism.fingerprint(self.mechanism)
         return self.engine, (None if self.engine == POPULATION else self.peers), named
 
     def check_size(self, size: int) -> int:
-        """Checks and returns a cluster size: 2 to 10^6 on the population engine, 2 to 10^4 with real peers.
+        """Checks and returns a cluster size: 2 to 10^6 on the population engine, 2 to 10^4 on the others.
 
         Raises:
             ConfigurationError: The size is out of range.
@@ -161,16 +163,16 @@ def planned_flip(config: Config, size: int) -> float:
 
 
 def measure(question: Question, size: int, playing: Callable[[int, int], None] = unwatched) -> Row:
-    """Measures clusters of ``size`` members.
+    """Returns the exact epsilons, an audited lower bound and the accuracy for clusters of ``size`` members.
 
     Args:
         question: Settings of the measurement.
         size: Number of members.
-        playing: Called when a round of real peers begins, with its number and the number of rounds.
+        playing: Called when a round on a network begins, with its number and the number of rounds.
 
     Raises:
-        ConfigurationError: A size out of range, or an impossible configuration.
-        TransportError: Processes that could not be started.
+        ConfigurationError: The size is out of range, or the configuration is invalid.
+        TransportError: The peer processes could not be started.
     """
     flip, delta = claimed_flip(question, question.check_size(size)), roster_delta(size)
     with_colluder = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
@@ -216,7 +218,7 @@ def claimed_flip(question: Question, size: int) -> float:
 
 
 def audited_at(*, size: int, flip: float, question: Question, playing: Callable[[int, int], None] = unwatched) -> Audit:
-    """Audits the engine or mechanism at delta = 1/s^2."""
+    """Measures a lower bound on epsilon at delta = 1/``size``^2, for the engine or mechanism of ``question``."""
     trials = question.trials_at(size)
     if question.engine != POPULATION:
         peers = dataclasses.replace(question.network(size, flip), playing=playing)

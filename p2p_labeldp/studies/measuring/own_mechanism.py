@@ -97,7 +97,7 @@ def _imported(place: str) -> ModuleType:
     try:
         if not place.endswith(".py"):
             if "" not in sys.path and str(Path.cwd()) not in sys.path:
-                sys.path.append(str(Path.cwd()))  # a module beside which the command is run, as with python -m
+                sys.path.append(str(Path.cwd()))  # finds modules in the working directory, as with python -m
             return importlib.import_module(place)
         path = Path(place).resolve()
         name = f"_own_mechanism_{hashlib.sha256(str(path).encode()).hexdigest()[:12]}"

@@ -12,7 +12,7 @@ from p2p_labeldp.results import json_text
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
-    """One cluster size. All epsilons are for one label in one round in which all members answer."""
+    """Results for one cluster size. All epsilons are for one label in one round in which all members answer."""
 
     cluster_size: int
     """Number of members, s."""

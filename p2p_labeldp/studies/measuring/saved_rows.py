@@ -1,8 +1,8 @@
 """Appends each finished row to a file of JSON lines, so that an interrupted sweep measures nothing twice.
 
-One process at a time holds the file, by a lock that ends with it. A line that was cut off by a crash is dropped when
+The file is locked, so only one process uses it at a time. A line that was cut off by a crash is dropped when
 the file is opened again. Rows of other configurations, seeds, numbers of trials and versions stay in the file and are
-not looked at.
+ignored.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Kept:
         self._rows = rows
 
     def append(self, row: Row) -> None:
-        """Writes a row to the disk before it returns."""
+        """Appends the results of one cluster size to the file, and flushes them to disk."""
         line = to_line(row).encode()
         written = os.write(self._descriptor, line)
         if written != len(line):  # a full disk; the rest of the line is dropped when the file is next opened

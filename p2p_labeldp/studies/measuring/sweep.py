@@ -15,10 +15,10 @@ from p2p_labeldp.studies.measuring.saved_rows import Kept
 
 
 def check(question: Question, *, sizes: Sequence[int], jobs: int = 1, dask: str | None = None) -> list[int]:
-    """Checks a sweep, and returns its distinct sizes in increasing order.
+    """Checks the arguments of ``sweep``, and returns the distinct cluster sizes in increasing order.
 
     Raises:
-        ConfigurationError: A size or number of jobs out of range, or Dask asked for and not installed.
+        ConfigurationError: A size or the number of jobs is out of range, or Dask is needed but not installed.
     """
     wanted = sorted({question.check_size(size) for size in sizes})
     if not wanted:
@@ -44,7 +44,7 @@ def sweep(
     on_row: Callable[[Row], None] = lambda row: None,
     playing: Callable[[int, int], None] = unwatched,
 ) -> list[Row]:
-    """Returns the row of each size, in increasing order. Saved rows are not measured again.
+    """Measures each cluster size that has no saved result yet. Returns one row per size, smallest first.
 
     The rows do not depend on ``jobs``, because each size has its own randomness.
 
@@ -52,13 +52,13 @@ def sweep(
         question: Settings of the measurement.
         sizes: Cluster sizes; one given twice counts once.
         kept: File of saved rows.
-        jobs: Processes of this machine; with 1 everything runs in this one.
+        jobs: Number of local worker processes. With 1, everything runs in the calling process.
         dask: Address of a scheduler whose workers measure instead; its workers need this package.
         on_row: Called with each row as soon as it is measured and saved.
         playing: Called for each round of real peers that this process runs; see ``measure``.
 
     Raises:
-        ConfigurationError: A size or number of jobs out of range, or Dask asked for and not installed.
+        ConfigurationError: A size or the number of jobs is out of range, or Dask is needed but not installed.
     """
     wanted = check(question, sizes=sizes, jobs=jobs, dask=dask)
     known = kept.answers(question)
