@@ -151,24 +151,24 @@ def _resampling_record(
 
     size = check_size(options["cluster_size"])
     points = [check_epsilon(epsilon) for epsilon in epsilons]
-    at = delta_of(size, delta)
+    stated_delta = delta_of(size, delta)
     check_flip(options["flip_probability"])
     _check_affordable(options)
     if colluders is None:
         colluders = _default_colluders(options)
     else:
         check_colluders(colluders, size)
-    stated = views(**options, delta=delta, colluders=(colluders,))
-    learner, everyone = stated[0], stated[-2]
-    worst_ones, direction = _worst(options, at, learner)
+    guarantees = views(**options, delta=delta, colluders=(colluders,))
+    learner, everyone = guarantees[0], guarantees[-2]
+    worst_ones, direction = _worst(options, stated_delta, learner)
     return {
-        "delta": at,
+        "delta": stated_delta,
         "epsilon": learner.epsilon,
         "local_epsilon": everyone.epsilon,
         "worst_ones": worst_ones,
         "direction": direction,
         "profile": [{"epsilon": point, "delta": found} for point, found in _profile(options, points)],
-        "views": [asdict(guarantee) for guarantee in stated],
+        "views": [asdict(guarantee) for guarantee in guarantees],
     }
 
 
@@ -178,12 +178,12 @@ def _check_affordable(options: dict[str, Any]) -> None:
 
     size = options["cluster_size"]
     check_count(options["rounds"], "rounds")
-    many = options["num_classes"] > 2
-    if many and size > MAX_SIZE_OF_CLASSES:
+    multiclass = options["num_classes"] > 2
+    if multiclass and size > MAX_SIZE_OF_CLASSES:
         raise ConfigurationError(
             f"{size} given; 1 to {MAX_SIZE_OF_CLASSES} are possible with more than 2 classes", field="cluster_size"
         )
-    most = MAX_REPORTS_OF_CLASSES if many else MAX_REPORTS
+    most = MAX_REPORTS_OF_CLASSES if multiclass else MAX_REPORTS
     if _reports(options) > most:
         raise ConfigurationError(
             f"{_reports(options)} given, counting all rounds that reuse the flipped labels; up to {most} are possible",

@@ -100,7 +100,7 @@ def uniform_rr(
 
     with refusing(redraw_probability="--redraw"):
         if redraw is not None:
-            _without("--redraw", {"--epsilon": epsilon})
+            _check_exclusive("--redraw", {"--epsilon": epsilon})
             mechanism = UniformRR(num_classes=classes, redraw_probability=redraw)
         else:
             mechanism = UniformRR.calibrated(num_classes=classes, epsilon=_given("--epsilon", epsilon, "--redraw"))
@@ -135,7 +135,7 @@ def cluster_rr(
                 noise_share=NOISE_SHARE if noise_share is None else noise_share,
             )
         else:
-            _without("--noise-scale and --redraw", {"--epsilon": epsilon, "--noise-share": noise_share})
+            _check_exclusive("--noise-scale and --redraw", {"--epsilon": epsilon, "--noise-share": noise_share})
             mechanism = ClusterRR(
                 num_classes=classes,
                 noise_scale=scale_up(_given("--noise-scale", noise_scale, "--epsilon")),
@@ -163,29 +163,27 @@ def masked_counts(
     with refusing(tolerated_loss="--loss", colluding_share="--colluding", noise_scale="--epsilon"):
         group = Group(check_count(cluster_size, "cluster_size"), loss, colluding)
         mechanism = MaskedCounts.calibrated(num_classes=classes, epsilon=epsilon)
-        known = group.honest if honest is None else check_count(honest, "honest")
-        if known > group.size:
-            raise ConfigurationError(f"{known} given; 1 to {group.size} are possible", field="honest")
+        num_honest = group.honest if honest is None else check_count(honest, "honest")
+        if num_honest > group.size:
+            raise ConfigurationError(f"{num_honest} given; 1 to {group.size} are possible", field="honest")
 
         def against(members: int) -> float:
             return masked_sums.epsilon(
                 honest=members, shares=group.honest, noise_scale=mechanism.noise_scale, num_classes=classes
             )
 
-        state(
-            {
-                "epsilon": against(known),
-                "delta": 0.0,
-                "epsilon_with_all": against(1),
-                "noise_scale": float(mechanism.noise_scale),
-                "honest": known,
-                "shares": group.honest,
-                "minimum": group.minimum,
-                "colluders": group.colluders,
-                "quorum": group.quorum,
-            },
-            as_json,
-        )
+        record = {
+            "epsilon": against(num_honest),
+            "delta": 0.0,
+            "epsilon_with_all": against(1),
+            "noise_scale": float(mechanism.noise_scale),
+            "honest": num_honest,
+            "shares": group.honest,
+            "minimum": group.minimum,
+            "colluders": group.colluders,
+            "quorum": group.quorum,
+        }
+        state(record, as_json)
 
 
 def masked_feature_sums(
@@ -285,19 +283,19 @@ def _subsampled(examples: int, batch: int, epochs: float, noise: float, delta: f
 def _iterated(examples: int, batch: int, noise: float, noise_only_steps: int, delta: float) -> dict[str, Any]:
     from p2p_labeldp.accounting.dp_sgd.iteration import Iteration
 
-    one = Iteration(steps=examples // batch, noise_multiplier=noise, noise_only_steps=noise_only_steps)
+    iteration = Iteration(steps=examples // batch, noise_multiplier=noise, noise_only_steps=noise_only_steps)
     tenth = 1 / (10 * examples)
     return {
-        "epsilon": one.worst_epsilon(delta),
+        "epsilon": iteration.worst_epsilon(delta),
         "delta": delta,
         "method": "amplification by iteration",
-        "steps": one.steps,
+        "steps": iteration.steps,
         "noise_multiplier": noise,
-        "epsilon_worst": one.worst_epsilon(delta),
-        "epsilon_random_order": one.random_order_epsilon(delta),
-        "epsilon_random_order_at_tenth": one.random_order_epsilon(tenth),
+        "epsilon_worst": iteration.worst_epsilon(delta),
+        "epsilon_random_order": iteration.random_order_epsilon(delta),
+        "epsilon_random_order_at_tenth": iteration.random_order_epsilon(tenth),
         "delta_tenth": tenth,
-        "quantiles": {share: one.quantile_epsilon(share, delta) for share in ("0.99", "0.9", "0.5")},
+        "quantiles": {share: iteration.quantile_epsilon(share, delta) for share in ("0.99", "0.9", "0.5")},
     }
 
 
@@ -307,7 +305,7 @@ def _given(option: str, value: float | None, instead: str) -> float:
     return value
 
 
-def _without(option: str, others: dict[str, float | None]) -> None:
+def _check_exclusive(option: str, others: dict[str, float | None]) -> None:
     for other, value in others.items():
         if value is not None:
             raise ConfigurationError(f"given together with {option}; leave one of them out", field=other)

@@ -113,22 +113,22 @@ def command(
 def _central(planned: Rounds, epsilon: float | None, delta: float, sigma: float | None) -> dict[str, Any]:
     from p2p_labeldp.updates.accounting.epsilon import guarantee_of
 
-    honest = None if epsilon is None else planned.sigma_for(epsilon=epsilon, delta=delta)
-    added = honest if sigma is None else sigma
+    needed = None if epsilon is None else planned.sigma_for(epsilon=epsilon, delta=delta)
+    added = needed if sigma is None else sigma
     assert added is not None  # one of the two was given
-    found = planned.epsilons(sigma=added, delta=delta)
-    stated = guarantee_of(found, delta=delta)
+    epsilons = planned.epsilons(sigma=added, delta=delta)
+    guarantee = guarantee_of(epsilons, delta=delta)
     return {
-        "epsilon": stated.epsilon,
+        "epsilon": guarantee.epsilon,
         "delta": delta,
-        "method": stated.method,
+        "method": guarantee.method,
         "sigma": added,
         "noise_multiplier": planned.noise_multiplier(added),
-        "epsilon_rdp": found.get("rdp"),
-        "epsilon_pld": found.get("pld"),
+        "epsilon_rdp": epsilons.get("rdp"),
+        "epsilon_pld": epsilons.get("pld"),
         "target_epsilon": epsilon,
-        "honest_sigma": honest,
-        "reduced": None if honest is None else added < honest,
+        "honest_sigma": needed,
+        "reduced": None if needed is None else added < needed,
     }
 
 

@@ -68,7 +68,7 @@ def command(
         raise ConfigurationError("give either --epsilon or --success")
     sphere = {"--dimension": dimension, "--alpha": alpha}
     dictionary = {"--size": size, "--members": members, "--wrong": wrong}
-    if sum((_whole(sphere), _whole(dictionary), log_prior is not None)) != 1:
+    if sum((_all_given(sphere), _all_given(dictionary), log_prior is not None)) != 1:
         raise ConfigurationError(
             "give exactly one prior: --dimension and --alpha; --size, --members and --wrong; or --log-prior"
         )
@@ -109,7 +109,7 @@ def _bound(log_prior: float, epsilon: float | None, success: float | None, parti
     return ReconstructionBound(log_prior=log_prior, epsilon=epsilon, participations=participations)
 
 
-def _whole(options: dict[str, Any]) -> bool:
+def _all_given(options: dict[str, Any]) -> bool:
     """Returns whether a group of options that belong together is given. Raises an error if only some are given."""
     missing = [name for name, value in options.items() if value is None]
     if 0 < len(missing) < len(options):

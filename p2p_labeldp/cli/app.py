@@ -79,9 +79,8 @@ def _application(usable: Container[str]) -> typer.Typer:
         elif hasattr(module, "app"):
             program.add_typer(module.app, name=name)
         else:
-            program.command(name, help=module.HELP, cls=Watchable if name in ("run", "learner") else None)(
-                module.command
-            )
+            command_class = Watchable if name in ("run", "learner") else None
+            program.command(name, help=module.HELP, cls=command_class)(module.command)
     return program
 
 

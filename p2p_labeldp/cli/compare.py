@@ -53,7 +53,7 @@ def command(
     sheet: data_source.Sheet = None,
 ) -> None:
     """Runs ``p2p-labeldp compare``, which ``HELP`` describes."""
-    about = data_source.asked(
+    source = data_source.asked(
         configuration,
         csv=csv,
         label=label,
@@ -79,14 +79,14 @@ def command(
         if not quiet:
             typer.echo(f"trial {number} of {trials}", err=True)
 
-    chosen = about.config
-    with answers.refusing(**about.options):
-        comparing.check(chosen, seed=about.seed, trials=trials)
-        if about.own:
-            chosen, found = table_notes.chosen_clusters(chosen, seed=about.seed, fixed=about.fixed, say=not quiet)
-            if not quiet and not about.fixed:
+    chosen = source.config
+    with answers.refusing(**source.options):
+        comparing.check(chosen, seed=source.seed, trials=trials)
+        if source.own:
+            chosen, found = table_notes.chosen_clusters(chosen, seed=source.seed, fixed=source.fixed, say=not quiet)
+            if not quiet and not source.fixed:
                 typer.echo(f"note: {table_notes.sentence(found, noise=True)}", err=True)
         with progress.long_step("comparing the mechanisms", say=not quiet):  # DP-SGD runs after all trials
-            done = comparing.compare(chosen, seed=about.seed, trials=trials, data_directory=data_dir, on_trial=say)
+            done = comparing.compare(chosen, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say)
     record = comparing.plain(done)
-    answers.answer(record, *(() if as_json else comparison_table.compared(record, title=about.title)), as_json=as_json)
+    answers.answer(record, *(() if as_json else comparison_table.compared(record, title=source.title)), as_json=as_json)

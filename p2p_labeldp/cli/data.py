@@ -71,27 +71,19 @@ def list_sets(data_dir: Directory = None, as_json: Json = False) -> None:
     place = local_files.data_directory(data_dir)
     sets: list[dict[str, Any]] = [
         {
-            "name": one.name,
-            "classes": list(one.classes.classes),
-            "files": len(one.files),
-            "bytes": sum(file.size for file in one.files),
-            "present": sum(local_files.find(one, file, place) is not None for file in one.files),
-            "sources": list(one.sources),
+            "name": dataset.name,
+            "classes": list(dataset.classes.classes),
+            "files": len(dataset.files),
+            "bytes": sum(file.size for file in dataset.files),
+            "present": sum(local_files.find(dataset, file, place) is not None for file in dataset.files),
+            "sources": list(dataset.sources),
         }
-        for one in _wanted(None)
+        for dataset in _wanted(None)
     ]
-    _print(
-        {"directory": str(place), "note": UNTRIED, "sets": sets},
-        [
-            f"directory {place}",
-            *(
-                f"{one['name']:<14}{one['present']} of {one['files']} files in place; from {one['sources'][0]}"
-                for one in sets
-            ),
-            UNTRIED,
-        ],
-        as_json,
-    )
+    lines = [f"directory {place}"]
+    for row in sets:
+        lines.append(f"{row['name']:<14}{row['present']} of {row['files']} files in place; from {row['sources'][0]}")
+    _print({"directory": str(place), "note": UNTRIED, "sets": sets}, [*lines, UNTRIED], as_json)
 
 
 @app.command("fetch", help=FETCH_HELP)
@@ -112,9 +104,9 @@ def fetch(
     if source is not None and not (source.startswith(("http://", "https://")) and source.endswith("/")):
         raise ConfigurationError(f"{source!r} given; http://.../ or https://.../ is needed", field="--source")
     place, written = local_files.data_directory(data_dir), list[Path]()
-    for one in _wanted(names):
+    for dataset in _wanted(names):
         written += download.fetch(
-            one, place, sources=None if source is None else [source], say=lambda line: typer.echo(line, err=True)
+            dataset, place, sources=None if source is None else [source], say=lambda line: typer.echo(line, err=True)
         )
     paths = [str(path) for path in written]
     _print({"directory": str(place), "written": paths}, paths or ["no file was missing"], as_json)
@@ -125,17 +117,17 @@ def check(names: Names = None, data_dir: Directory = None, as_json: Json = False
     """Runs ``p2p-labeldp data check``, which ``CHECK_HELP`` describes."""
     from p2p_labeldp.data.datasets import local_files
 
-    place, rows, wrong = local_files.data_directory(data_dir), list[dict[str, Any]](), list[str]()
-    for one in _wanted(names):
-        for file in one.files:
-            found = local_files.look(one, file, place)  # one at a time, because the contents are large
-            rows.append(_row(one, found))
-            wrong += [found.detail] if found.detail else []
+    place, rows, problems = local_files.data_directory(data_dir), list[dict[str, Any]](), list[str]()
+    for dataset in _wanted(names):
+        for file in dataset.files:
+            found = local_files.look(dataset, file, place)  # one at a time, because the contents are large
+            rows.append(_row(dataset, found))
+            problems += [found.detail] if found.detail else []
     lines = [f"{row['set'] + '/' + row['file']:<40}{row['state']:<12}{row['path'] or ''}".rstrip() for row in rows]
-    _print({"directory": str(place), "verified": not wrong, "files": rows}, lines, as_json)
-    if wrong:
-        more = f" (and {len(wrong) - 1} more)" if len(wrong) > 1 else ""
-        raise ConfigurationError(f"{wrong[0]}{more}", field="data check")
+    _print({"directory": str(place), "verified": not problems, "files": rows}, lines, as_json)
+    if problems:
+        more = f" (and {len(problems) - 1} more)" if len(problems) > 1 else ""
+        raise ConfigurationError(f"{problems[0]}{more}", field="data check")
 
 
 def _wanted(names: list[str] | None) -> list[ImageSet]:
@@ -144,9 +136,9 @@ def _wanted(names: list[str] | None) -> list[ImageSet]:
     return [catalogue.find(name) for name in names or catalogue.IMAGE_SETS]
 
 
-def _row(one: ImageSet, found: Found) -> dict[str, Any]:
+def _row(dataset: ImageSet, found: Found) -> dict[str, Any]:
     return {
-        "set": one.name,
+        "set": dataset.name,
         "file": found.file.name,
         "state": found.state.value,
         "path": None if found.path is None else str(found.path),

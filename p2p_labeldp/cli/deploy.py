@@ -96,23 +96,23 @@ def compose(
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
     from p2p_labeldp.engines.processes import machine_limits
 
-    here = machine_limits.read()
-    left = None if here.memory is None else here.memory >> 20
+    limits = machine_limits.read()
+    free_mib = None if limits.memory is None else limits.memory >> 20
     with _counted(shards):
         shards = peers if shards is None else shards
         planning.check_sizes(peers=peers, shards=shards)
         planning.check_machine(
-            peers=peers, shards=shards, memory_mib=left if memory is None else memory, subnet=_network(subnet)
+            peers=peers, shards=shards, memory_mib=free_mib if memory is None else memory, subnet=_network(subnet)
         )
     hosts = [composing.shard_host(i) for i in range(shards)]
-    made = _plan(configuration, peers, hosts, composing.LEARNER, examples, overrides, here.cores)
+    plan = _plan(configuration, peers, hosts, composing.LEARNER, examples, overrides, limits.cores)
     uid, gid = secrets_owner()
-    document = composing.document(made, image=image, user=f"{uid}:{gid}", subnet=subnet)
+    document = composing.document(plan, image=image, user=f"{uid}:{gid}", subnet=subnet)
     heading = f"{peers} peers in {shards} containers, and a learner. Written by `p2p-labeldp deploy compose`."
     write(
         out,
         public={"compose.yaml": as_yaml([document], heading=heading), "round.toml": _source(configuration)},
-        secret=_secrets(made),
+        secret=_secrets(plan),
     )
     typer.echo(f"{out}/compose.yaml: {peers} peers in {shards} containers, and a learner")
 
@@ -146,17 +146,17 @@ def k8s(
         planning.check_sizes(peers=peers, shards=shards)
         kubernetes.check(shards)
     hosts = [kubernetes.shard_host(i) for i in range(shards)]
-    made = _plan(configuration, peers, hosts, kubernetes.LEARNER, examples, overrides, machine_limits.read().cores)
+    plan = _plan(configuration, peers, hosts, kubernetes.LEARNER, examples, overrides, machine_limits.read().cores)
     untried = "Fits the API's schema; never tried on a cluster. Contains secrets."
-    first = as_yaml(
-        kubernetes.peers(made, image=image, storage_class=storage_class),
+    peers_yaml = as_yaml(
+        kubernetes.peers(plan, image=image, storage_class=storage_class),
         heading=f"{peers} peers in {shards} pods. {untried}",
     )
-    then = as_yaml(
-        kubernetes.learner(made, image=image, storage_class=storage_class, configuration=_source(configuration)),
+    learner_yaml = as_yaml(
+        kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=_source(configuration)),
         heading=f"The learner. Create it after the peers are ready: it opens the round when it starts. {untried}",
     )
-    write(out, public={}, secret={"peers.yaml": first, "learner.yaml": then})
+    write(out, public={}, secret={"peers.yaml": peers_yaml, "learner.yaml": learner_yaml})
     typer.echo(f"{out}/peers.yaml: {peers} peers in {shards} pods; then {out}/learner.yaml: the learner")
 
 
@@ -202,8 +202,8 @@ def _source(configuration: str) -> str:
     return config.locate(configuration).read_text(encoding="utf-8")
 
 
-def _secrets(made: Plan) -> dict[str, str]:
+def _secrets(plan: Plan) -> dict[str, str]:
     from p2p_labeldp.deployment.kubernetes import encoded
 
-    shards = {f"secrets/shard-{i}.json": encoded(shard) for i, shard in enumerate(made.shards)}
-    return {"secrets/learner.key": made.learner_key + "\n", **shards}
+    shards = {f"secrets/shard-{i}.json": encoded(shard) for i, shard in enumerate(plan.shards)}
+    return {"secrets/learner.key": plan.learner_key + "\n", **shards}

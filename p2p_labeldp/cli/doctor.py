@@ -49,14 +49,13 @@ def command(
 
     from p2p_labeldp.engines.processes import capacity, machine_limits
 
-    found = machine_limits.read()
-    fits = capacity.of(found)
+    limits = machine_limits.read()
+    fits = capacity.of(limits)
     enough = peers is None or peers <= fits.peers
     if as_json:
-        typer.echo(json.dumps({"limits": asdict(found), "capacity": asdict(fits), "enough": enough}))
+        typer.echo(json.dumps({"limits": asdict(limits), "capacity": asdict(fits), "enough": enough}))
     else:
-        for line in _lines(found, fits):
-            typer.echo(line)
+        typer.echo("\n".join(_lines(limits, fits)))
     if not enough:
         typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {fits.bound_by} for {fits.peers:,}", err=True)
     return 0 if enough else NOT_ENOUGH
@@ -72,34 +71,31 @@ def _study(file: str, state: str | None, *, as_json: bool) -> int:
 
     invited = invitation.read(file)
     listed = [] if state is None else study_doctor.admitted(site_state.site_list(Path(state), invited))
-    found = asyncio.run(study_doctor.checks(invited)) + listed
+    checks = asyncio.run(study_doctor.checks(invited)) + listed
     if as_json:
-        typer.echo(json.dumps({"checks": [{"check": name, "ok": ok, "text": text} for name, ok, text in found]}))
+        typer.echo(json.dumps({"checks": [{"check": name, "ok": ok, "text": text} for name, ok, text in checks]}))
     else:
-        for name, ok, text in found:
+        for name, ok, text in checks:
             typer.echo(printable(f"{name:<9} {'ok' if ok else 'FAILED':<7} {text}"))
-    return 0 if all(ok for _, ok, _ in found) else NOT_ENOUGH
+    return 0 if all(ok for _, ok, _ in checks) else NOT_ENOUGH
 
 
-def _lines(found: MachineLimits, fits: Capacity) -> list[str]:
+def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
     from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 
     def peers(resource: str) -> str:
         return f"for {fits.by[resource]:,} peers" if resource in fits.by else "no limit"
 
-    error = found.clock_error_seconds
-    if error is None:
-        clock = "not synchronised; a peer whose clock is more than"
-    else:
-        clock = f"accurate to {error:.3g} s; a peer whose clock is more than"
-    memory = "unknown" if found.memory is None else f"{found.memory / 1e9:.2f} GB left"
-    processes = "unknown" if found.processes is None else f"{found.processes:,} left"
+    error = limits.clock_error_seconds
+    clock = "not synchronised" if error is None else f"accurate to {error:.3g} s"
+    memory = "unknown" if limits.memory is None else f"{limits.memory / 1e9:.2f} GB left"
+    processes = "unknown" if limits.processes is None else f"{limits.processes:,} left"
     return [
-        f"memory       {memory} ({found.memory_of}): {peers('memory')}",
-        f"processes    {processes} ({found.processes_of}): {peers('processes')}",
-        f"descriptors  {found.descriptors:,} a process: {peers('descriptors')}",
-        f"addresses    {found.addresses:,} on loopback: {peers('addresses')}",
-        f"clock        {clock} {ALLOWED_SKEW_SECONDS:g} s off cannot take part",
-        f"cores        {found.cores:g}",
+        f"memory       {memory} ({limits.memory_of}): {peers('memory')}",
+        f"processes    {processes} ({limits.processes_of}): {peers('processes')}",
+        f"descriptors  {limits.descriptors:,} a process: {peers('descriptors')}",
+        f"addresses    {limits.addresses:,} on loopback: {peers('addresses')}",
+        f"clock        {clock}; a peer whose clock is more than {ALLOWED_SKEW_SECONDS:g} s off cannot take part",
+        f"cores        {limits.cores:g}",
         f"largest      {fits.peers:,} peers, limited by {fits.bound_by}; a round takes {fits.round_seconds:.0f} s",
     ]

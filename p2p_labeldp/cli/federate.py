@@ -77,15 +77,14 @@ def command(
     for warning in prepared.warnings:
         typer.echo(f"warning: {warning}", err=True)
     planned = prepared.planned
-    if not quiet:
+    if quiet:
+        trained = experiment.play(prepared)
+    else:
         typer.echo(
             f"{planned.population} peers, {planned.rounds} rounds of about {planned.expected_cohort:.3g} each, on the"
             f" {engine} engine",
             err=True,
         )
-    if quiet:
-        trained = experiment.play(prepared)
-    else:
         with watching(sys.stderr, rounds=planned.rounds) as on_event:
             trained = experiment.play(prepared, on_fact=on_event)
     done = experiment.conclude(prepared, trained)

@@ -119,14 +119,13 @@ def command(
     chosen = config.load(configuration, overrides or [])
 
     from p2p_labeldp import experiment
-    from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment.deployed_learner import learn
     from p2p_labeldp.network.learner import LearnerSetup
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
-    from p2p_labeldp.randomness import Secret, secure
+    from p2p_labeldp.randomness import secure
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result, run_directory
 
@@ -137,7 +136,7 @@ def command(
         )
     if key is None and manifest is not None:
         raise ConfigurationError("missing; --manifest needs the key that signed the manifest", field="--key")
-    secret = secure() if key is None else Secret(keys_of(key)[0])
+    keys = Keys(secure().identity()) if key is None else study.keys_in(key)
     proposal = None if manifest is None else proposal_in(manifest)
 
     lines = JsonLines()
@@ -159,7 +158,7 @@ def command(
             dashboard_at(dashboard, title=configuration, kind="learner", say=lines.say if log_json else say_aloud)
         )
         setup = LearnerSetup(
-            keys=Keys(secret.identity()),
+            keys=keys,
             host=host,
             port=port,
             store=kept,

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import time
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -94,8 +96,6 @@ def create(
 
     chosen = config.load(configuration, overrides or [])
 
-    import time
-
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.crypto.keys import Keys
@@ -135,7 +135,8 @@ def show(
         typer.echo(json.dumps(described))
         return
     width = max(len(name) for name in described)
-    described["opened"] = f"{described['opened']} ({_utc(described['opened'])})"
+    opened = described["opened"]
+    described["opened"] = f"{opened} ({datetime.fromtimestamp(opened, UTC):%Y-%m-%d %H:%M:%S} UTC)"
     for name, value in described.items():
         text = ", ".join(f"{k} {v:g} s" for k, v in value.items()) if isinstance(value, dict) else value
         text = json.dumps(text) if isinstance(text, list) else text
@@ -207,13 +208,12 @@ def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[s
     for size in sizes or [parameters.minimum_size]:
         if size < parameters.minimum_size:
             reasons.append(f"size {size}: the round needs at least {parameters.minimum_size} members")
-            continue
-        if (objection := _against_size(opened, policy, size)) is not None:
+        elif (objection := _objection_to_size(opened, policy, size)) is not None:
             reasons.append(f"size {size}: {objection}")
     return reasons
 
 
-def _against_size(opened: OpenedManifest, policy: Policy, size: int) -> str | None:
+def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int) -> str | None:
     from p2p_labeldp.protocol.roster import plan_for
     from p2p_labeldp.protocol.summing.counts import mechanism_of
 
@@ -233,18 +233,10 @@ def _against_size(opened: OpenedManifest, policy: Policy, size: int) -> str | No
 
 
 def _late(parameters: Manifest) -> list[str]:
-    import time
-
     elapsed, last = time.time() - parameters.opened, parameters.newcomers_until
     if elapsed < last:
         return []
     return [f"too late: created {elapsed:.0f} s ago; peers must join within {last:.0f} s"]
-
-
-def _utc(seconds: float) -> str:
-    from datetime import UTC, datetime
-
-    return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%d %H:%M:%S} UTC"
 
 
 def _described(opened: OpenedManifest) -> dict[str, Any]:

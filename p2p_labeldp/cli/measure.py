@@ -134,21 +134,22 @@ def command(
         known = sorted(set(wanted) & set(rows.answers(question)))
         count, done = len(set(wanted)), len(known)
 
-        def say(row: Row) -> None:
+        def say(line: str) -> None:
+            if not quiet:
+                typer.echo(line, err=True)
+
+        def on_row(row: Row) -> None:
             nonlocal done
             done += 1
-            if not quiet:
-                _say(f"{done} of {count} sizes: epsilon of {row.cluster_size} is at least {_down(row.epsilon_lower)}")
-
-        if not quiet:
-            again = f", {', '.join(map(str, known))} measured already" if known else ""
-            _say(f"sizes: {count}, {_trials_text(question, wanted)}{again}")
+            say(f"{done} of {count} sizes: epsilon of {row.cluster_size} is at least {_down(row.epsilon_lower)}")
 
         def playing(number: int, of: int) -> None:
-            if not quiet:
-                _say(f"round {number} of {of} begins")
+            say(f"round {number} of {of} begins")
 
-        found = sweep(question, sizes=wanted, kept=rows, jobs=jobs, dask=dask, on_row=say, playing=playing)
+        again = f", {', '.join(map(str, known))} measured already" if known else ""
+        say(f"sizes: {count}, {_trials_text(question, wanted)}{again}")
+
+        found = sweep(question, sizes=wanted, kept=rows, jobs=jobs, dask=dask, on_row=on_row, playing=playing)
         _write_csv(found, directory)
         _draw(found, directory)
     if as_json:
@@ -172,10 +173,6 @@ def _parsed(sizes: str) -> list[int]:
         raise ConfigurationError(
             f"{sizes!r} given; whole numbers separated by commas are needed", field="--sizes"
         ) from exc
-
-
-def _say(line: str) -> None:
-    typer.echo(line, err=True)
 
 
 def _table(rows: Sequence[Row], title: str) -> str:

@@ -253,15 +253,11 @@ def take_part(
 def tell_outcome(outcome: Ended, *, as_json: bool) -> None:
     """Prints how the round ended for a peer, as JSON or as a sentence."""
     fields = {"peer": outcome.peer, "outcome": outcome.outcome.value, "reason": outcome.reason}
-    print(json.dumps(fields) if as_json else _sentence(outcome), flush=True)
+    sentence = str(outcome.outcome) + (f" ({outcome.reason})" if outcome.reason else "")
+    print(json.dumps(fields) if as_json else sentence, flush=True)
 
 
 def _say(event: Event) -> None:
-    if line := _progress(event):
-        print(line, file=sys.stderr, flush=True)
-
-
-def _progress(event: Event) -> str:
     from p2p_labeldp import events
 
     match event:
@@ -282,12 +278,8 @@ def _progress(event: Event) -> str:
         case events.Rejected():
             text = f"refused: {event.about}"
         case _:
-            return ""
-    return f"{event.at:6.1f} s  {text}"
-
-
-def _sentence(ended: Ended) -> str:
-    return str(ended.outcome) + (f" ({ended.reason})" if ended.reason else "")
+            return
+    print(f"{event.at:6.1f} s  {text}", file=sys.stderr, flush=True)
 
 
 def label_space_of(classes: str) -> LabelSpace:

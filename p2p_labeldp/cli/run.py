@@ -92,7 +92,7 @@ def command(
     sheet: data_source.Sheet = None,
 ) -> None:
     """Runs ``p2p-labeldp run``, which ``HELP`` describes."""
-    about = data_source.asked(
+    source = data_source.asked(
         configuration,
         csv=csv,
         label=label,
@@ -109,9 +109,9 @@ def command(
         read=read,
         sheet=sheet,
     )
-    if suggest and not about.own:
+    if suggest and not source.own:
         raise ConfigurationError("given without --csv; add --csv FILE", field="--suggest")
-    chosen, seed = about.config, about.seed
+    chosen, seed = source.config, source.seed
 
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import progress
@@ -119,29 +119,29 @@ def command(
     from p2p_labeldp.results import result, run_directory
 
     clustered = None
-    with renaming_field(about.options):
+    with renaming_field(source.options):
         experiment.check_engine(engine)
         check_watchable(dashboard, engine)
-        if about.own:
-            chosen, found = table_notes.chosen_clusters(chosen, seed=seed, fixed=about.fixed, say=not quiet)
+        if source.own:
+            chosen, suggestion = table_notes.chosen_clusters(chosen, seed=seed, fixed=source.fixed, say=not quiet)
             noise = table_notes.planned(chosen)
             if suggest:
                 own = experiment.own_table(chosen)
                 columns = () if own is None else own.columns
                 typer.echo(
-                    table_notes.to_json(found, noise=noise, columns=columns)
+                    table_notes.to_json(suggestion, noise=noise, columns=columns)
                     if as_json
-                    else table_notes.sentence(found, noise=noise)
+                    else table_notes.sentence(suggestion, noise=noise)
                 )
                 return
-            if not about.fixed:
-                clustered = found.fitted
+            if not source.fixed:
+                clustered = suggestion.fitted
                 if not quiet:
-                    typer.echo(f"note: {table_notes.sentence(found, noise=noise)}", err=True)
+                    typer.echo(f"note: {table_notes.sentence(suggestion, noise=noise)}", err=True)
         with run_directory.claimed(out) if out is not None else nullcontext() as directory:
             kind = "private" if seed is None else "study"
             with (
-                dashboard_at(dashboard, title=about.title, kind=kind, say=say) as page,
+                dashboard_at(dashboard, title=source.title, kind=kind, say=say) as page,
                 nullcontext(None) if quiet else progress.watching(sys.stderr) as watcher,
             ):
                 both = progress.Several(watcher, page)
@@ -158,12 +158,12 @@ def command(
             typer.echo(f"{result_table.STUDY} (anyone who knows seed {seed} can compute every flip)", err=True)
         typer.echo(result.to_json(done.result))
     else:
-        result_table.show(done.result, title=f"{about.title} on the {engine} engine", file=sys.stdout)
+        result_table.show(done.result, title=f"{source.title} on the {engine} engine", file=sys.stdout)
     if not quiet and engine == "processes" and 2 * done.result.outcomes.get("reported", 0) < done.result.peers:
         typer.echo(FEW_REPORTS, err=True)
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)
-    if out is not None and about.own and not quiet:
+    if out is not None and source.own and not quiet:
         from p2p_labeldp.data.user_tables.findings import quoted
 
         command = quoted(["p2p-labeldp", "report", out])

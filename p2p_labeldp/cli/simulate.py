@@ -82,18 +82,17 @@ def _one(seed: int, faults: str, kind: Kind, only: str | None, as_json: bool) ->
 
     from p2p_labeldp.engines.fault_simulation import search
 
-    drawn = search.draw(seed, faults, **kind)
+    scenario = search.draw(seed, faults, **kind)
     if only is not None:
-        drawn = search.only(drawn, _indices(only))
-    verdict = search.play(drawn)
-    failure = search.failure(drawn, verdict) if verdict.broken else None
+        scenario = search.only(scenario, _indices(only))
+    verdict = search.play(scenario)
+    failure = search.failure(scenario, verdict) if verdict.broken else None
     if as_json:
         record = {**msgspec.to_builtins(verdict), "preset": faults, "shrunk": msgspec.to_builtins(failure)}
         del record["shifts"]
         typer.echo(msgspec.json.encode(record).decode())
     else:
-        for line in _lines(verdict, failure):
-            typer.echo(line)
+        typer.echo("\n".join(_lines(verdict, failure)))
     return BROKEN if verdict.broken else 0
 
 
@@ -128,8 +127,7 @@ def _many(seed: int, faults: str, kind: Kind, scenarios: int, as_json: bool) -> 
     if as_json:
         typer.echo(msgspec.json.encode({**msgspec.to_builtins(found), "failed": found.failed}).decode())
     else:
-        for line in _summary(found, **kind):
-            typer.echo(line)
+        typer.echo("\n".join(_summary(found, **kind)))
     return BROKEN if found.failed else 0
 
 

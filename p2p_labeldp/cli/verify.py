@@ -48,18 +48,16 @@ def command(
     from p2p_labeldp.network import store
     from p2p_labeldp.results import statement
 
-    learner = None
-    if learner_key is not None:
-        learner = peer_id(learner_key, field="--learner-key").hex()
-    own = None if receipt is None else store.read_receipt(Path(receipt))
-    verdict = statement.verify(directory, learner=learner, receipt=own)
+    learner = None if learner_key is None else peer_id(learner_key, field="--learner-key").hex()
+    peer_receipt = None if receipt is None else store.read_receipt(Path(receipt))
+    verdict = statement.verify(directory, learner=learner, receipt=peer_receipt)
     if as_json:
-        checks = [{"check": one.name, "status": one.status.value, "text": one.text} for one in verdict.checks]
+        checks = [{"check": check.name, "status": check.status.value, "text": check.text} for check in verdict.checks]
         found = {"holds": verdict.holds, "learner": verdict.statement.learner, "checks": checks}
         typer.echo(json.dumps(found))
     else:
-        width = max(len(one.name) for one in verdict.checks)
-        for one in verdict.checks:
-            status = "FAILED" if one.status is statement.Status.FAILED else one.status.value
-            typer.echo(printable(f"{one.name:<{width}}  {status:<11}  {one.text}"))
+        width = max(len(check.name) for check in verdict.checks)
+        for check in verdict.checks:
+            status = "FAILED" if check.status is statement.Status.FAILED else check.status.value
+            typer.echo(printable(f"{check.name:<{width}}  {status:<11}  {check.text}"))
     return 0 if verdict.holds else 1

@@ -175,7 +175,7 @@ def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: i
         raise ConfigurationError(
             f"{minimum_size} given; 1 to {len(rows)} are possible with {len(rows)} rows", field="clusters.minimum_size"
         )
-    mean, scale = _standard(rows)
+    mean, scale = _mean_and_scale(rows)
     standardised = standardise(rows, mean, scale)
     centroids = _centroids(standardised, count, randomness.generator_seed(seed, Stream.DATA, 1))
     nearest = _nearest(standardised, centroids)
@@ -200,7 +200,7 @@ def _rows(features: npt.ArrayLike, width: int | None) -> Floats:
     return rows
 
 
-def _standard(rows: Floats) -> tuple[Floats, Floats]:
+def _mean_and_scale(rows: Floats) -> tuple[Floats, Floats]:
     mean, scale = rows.mean(axis=0), rows.std(axis=0)
     low, high = rows.min(axis=0), rows.max(axis=0)
     # Rounding gives a constant feature a slightly wrong mean and a standard deviation just above 0. Dividing by it
@@ -216,13 +216,13 @@ def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_
     centroids on rare categories and ignore the measurements. The mask is all False if few rows (a share below
     ``_MARKED``) have a 1 in any such feature, as with the mostly dark pixels of images.
     """
-    found: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
+    binary: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
     marked = np.zeros(len(rows), dtype=np.bool_)
-    for feature in np.flatnonzero(found):
+    for feature in np.flatnonzero(binary):
         ones = rows[:, feature] == 1
-        found[feature] = np.count_nonzero(ones) == np.count_nonzero(rows[:, feature])
-        marked |= ones & found[feature]
-    return found if marked.mean() >= _MARKED else np.zeros_like(found)
+        binary[feature] = np.count_nonzero(ones) == np.count_nonzero(rows[:, feature])
+        marked |= ones & binary[feature]
+    return binary if marked.mean() >= _MARKED else np.zeros_like(binary)
 
 
 def _centroids(rows: Floats, count: int, seed: int) -> Floats:
@@ -265,37 +265,37 @@ def _nearest(rows: Floats, centroids: Floats) -> Ids:
     Exact distances decide the remaining rows. So the result is the same for one row and for many.
     """
     nearest = np.zeros(len(rows), dtype=np.int64)
-    left = np.arange(len(rows))
-    for kind in (np.float32, np.float64):
-        if len(left) * len(centroids) > _FEW:
-            found, sure = _estimated(rows if len(left) == len(rows) else rows[left], centroids, kind)
-            nearest[left] = found
-            left = left[~sure]
+    undecided = np.arange(len(rows))
+    for dtype in (np.float32, np.float64):
+        if len(undecided) * len(centroids) > _FEW:
+            found, sure = _estimated(rows if len(undecided) == len(rows) else rows[undecided], centroids, dtype)
+            nearest[undecided] = found
+            undecided = undecided[~sure]
     step = max(1, _FEW // len(centroids))
-    for start in range(0, len(left), step):
-        some = left[start : start + step]
-        nearest[some] = _exact_distances(rows[some], centroids).argmin(axis=1)
+    for start in range(0, len(undecided), step):
+        batch = undecided[start : start + step]
+        nearest[batch] = _exact_distances(rows[batch], centroids).argmin(axis=1)
     return nearest
 
 
 def _estimated(
-    rows: Floats, centroids: Floats, kind: type[np.float32] | type[np.float64]
+    rows: Floats, centroids: Floats, dtype: type[np.float32] | type[np.float64]
 ) -> tuple[Ids, npt.NDArray[np.bool_]]:
     """Returns each row's nearest centroid by estimated distances, and whether it is certain despite rounding errors."""
-    found = np.empty(len(rows), dtype=np.int64)
+    nearest = np.empty(len(rows), dtype=np.int64)
     sure = np.empty(len(rows), dtype=np.bool_)
     size = max(1, _BLOCK // len(centroids))
     with np.errstate(over="ignore", invalid="ignore"):  # rows that overflow count as uncertain
-        turned: npt.NDArray[Any] = (-2 * centroids.T).astype(kind)
+        weights: npt.NDArray[Any] = (-2 * centroids.T).astype(dtype)
         squares = (centroids * centroids).sum(axis=1)
-        length, squares = math.sqrt(float(squares.max())), squares.astype(kind)
+        length, squares = math.sqrt(float(squares.max())), squares.astype(dtype)
         # An estimate and the exact distance differ by at most (d + 7) eps/2 (|x| + |c|)^2. Two estimates are compared,
         # and a safety margin is added. The last term is for values whose squares underflow.
-        unit = 4 * (centroids.shape[1] + 8) * float(np.finfo(kind).eps)
+        unit = 4 * (centroids.shape[1] + 8) * float(np.finfo(dtype).eps)
         for start in range(0, len(rows), size):
             block = rows[start : start + size]
-            rounded: npt.NDArray[Any] = block.astype(kind)
-            estimates = rounded @ turned
+            rounded: npt.NDArray[Any] = block.astype(dtype)
+            estimates = rounded @ weights
             estimates += squares
             best = estimates.argmin(axis=1)
             error = unit * (np.sqrt((block * block).sum(axis=1)) + length) ** 2 + 1e-30
@@ -303,9 +303,9 @@ def _estimated(
             limit = estimates[every, best] + error
             estimates[every, best] = np.inf
             second = estimates.min(axis=1)
-            found[start : start + size] = best
-            sure[start : start + size] = (second > limit.astype(kind)) & np.isfinite(limit)
-    return found, sure
+            nearest[start : start + size] = best
+            sure[start : start + size] = (second > limit.astype(dtype)) & np.isfinite(limit)
+    return nearest, sure
 
 
 def _exact_distances(rows: Floats, centroids: Floats) -> Floats:

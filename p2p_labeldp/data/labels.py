@@ -37,11 +37,11 @@ class LabelSpace:
     @property
     def digest(self) -> str:
         """SHA-256 (hex) of the class names in their order, each preceded by its length."""
-        named = hashlib.sha256()
+        sha256 = hashlib.sha256()
         for name in self.classes:
             data = name.encode("utf-8", "surrogatepass")
-            named.update(len(data).to_bytes(4, "big") + data)
-        return named.hexdigest()
+            sha256.update(len(data).to_bytes(4, "big") + data)
+        return sha256.hexdigest()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

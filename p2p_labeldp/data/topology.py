@@ -62,9 +62,9 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
     import networkx as nx
 
     # One generator for all attempts, so that each attempt draws another graph.
-    source = random.Random(randomness.generator_seed(seed, Stream.TOPOLOGY))  # noqa: S311  replayable on purpose
+    rng = random.Random(randomness.generator_seed(seed, Stream.TOPOLOGY))  # noqa: S311  replayable on purpose
     if kind == "seeds":
-        return _seeds(size, degree, source)
+        return _seeds(size, degree, rng)
     if kind == "ring":
         graph = nx.cycle_graph(size)
     elif kind == "star":
@@ -73,17 +73,17 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
         graph = _read(path, size)
     else:
         even = kind == "small_world" or size % 2 == 1
-        graph = _random(kind, size, _possible(degree, size, even=even), source)
+        graph = _random(kind, size, _feasible_degree(degree, size, even=even), rng)
     return [sorted(graph[ordinal]) for ordinal in range(size)]
 
 
-def _possible(degree: int, size: int, *, even: bool) -> int:
+def _feasible_degree(degree: int, size: int, *, even: bool) -> int:
     if degree >= size - 1:
         return size - 1
     return degree if not even or degree % 2 == 0 else max(2, degree - 1)
 
 
-def _random(kind: str, size: int, degree: int, source: random.Random) -> networkx.Graph:
+def _random(kind: str, size: int, degree: int, rng: random.Random) -> networkx.Graph:
     import networkx as nx
 
     if degree == size - 1:
@@ -95,14 +95,14 @@ def _random(kind: str, size: int, degree: int, source: random.Random) -> network
         )
     if kind == "small_world":
         try:
-            return nx.connected_watts_strogatz_graph(size, degree, _REWIRED, tries=_ATTEMPTS, seed=source)
+            return nx.connected_watts_strogatz_graph(size, degree, _REWIRED, tries=_ATTEMPTS, seed=rng)
         except nx.NetworkXError as exc:
             raise _disconnected(degree, size) from exc
     for _ in range(_ATTEMPTS):
         if 2 * degree < size:
-            graph = nx.random_regular_graph(degree, size, seed=source)
+            graph = nx.random_regular_graph(degree, size, seed=rng)
         else:  # draw the complement instead: networkx rarely succeeds in drawing a dense graph directly
-            graph = nx.complement(nx.random_regular_graph(size - 1 - degree, size, seed=source))
+            graph = nx.complement(nx.random_regular_graph(size - 1 - degree, size, seed=rng))
         if nx.is_connected(graph):
             return graph
     raise _disconnected(degree, size)
@@ -115,13 +115,13 @@ def _disconnected(degree: int, size: int) -> ConfigurationError:
     )
 
 
-def _seeds(size: int, degree: int, source: random.Random) -> list[list[int]]:
+def _seeds(size: int, degree: int, rng: random.Random) -> list[list[int]]:
     """Returns a graph in which each peer knows a few bootstrap peers (seeds). A ring connects the seeds."""
     count = min(size, max(_SEEDS, degree + 1))
     contacts = min(degree, count - 1)
     # Evenly spread, so that each process that holds a range of peers has some seeds.
     seeds = [step * size // count for step in range(count)]
-    graph = [sorted(source.sample(seeds, contacts)) for _ in range(size)]
+    graph = [sorted(rng.sample(seeds, contacts)) for _ in range(size)]
     for step, seed in enumerate(seeds):
         graph[seed] = sorted(seeds[(step + 1 + i) % count] for i in range(contacts))
     return graph

@@ -95,10 +95,8 @@ def parse_adversary(text: str) -> Adversary:
             learner = True
         elif part == "observer":
             observer = True
-        elif kind == "mates" and names:
+        elif kind == "mates" and all(name.isascii() and name.isalnum() for name in names.split(",")):
             for name in names.split(","):
-                if not name or not name.isascii() or not name.isalnum():
-                    raise ConfigurationError(f"{text!r} given; {PARTIES} is possible", field="--as")
                 mates.add(int(name) if name.isdecimal() and len(name) < 2 * events.SHORT_ID else name.lower())
         else:
             raise ConfigurationError(f"{text!r} given; {PARTIES} is possible", field="--as")
@@ -263,49 +261,30 @@ def _observed(
         mine = event.peer in party.mates
         match event:
             case Counted() if party.learner:
-                yield {
-                    "saw": "sum",
-                    "at": event.at,
-                    "cluster": event.cluster,
-                    "members": event.members,
-                    "counts": event.counts,
-                }
+                yield _line("sum", event, "cluster", "members", "counts")
             case Accepted() if party.learner and run.masked:
-                yield {
-                    "saw": "vector",
-                    "at": event.at,
-                    "peer": event.peer,
-                    "cluster": event.cluster,
-                    "features": features[event.peer],
-                }
+                yield _line("vector", event, "peer", "cluster", features=features[event.peer])
             case Accepted() if party.learner:
-                origin = {"origin": origins[event.peer]} if event.peer in origins else {}
-                yield {
-                    "saw": "report",
-                    "at": event.at,
-                    "peer": event.peer,
-                    "cluster": event.cluster,
-                    "features": features[event.peer],
-                    "label": event.label,
-                    **origin,
-                }
+                line = _line("report", event, "peer", "cluster", features=features[event.peer], label=event.label)
+                if event.peer in origins:
+                    line["origin"] = origins[event.peer]
+                yield line
             case Tallied() if mine:
                 members = run.members[run.cluster[event.peer]]
                 ready, holding = (_named(bits, members) for bits in (event.ready, event.holding))
-                yield {"saw": "tally", "at": event.at, "mate": event.peer, "ready": ready, "holding": holding}
+                yield _line("tally", event, mate=event.peer, ready=ready, holding=holding)
             case Reported() if mine:
-                yield {"saw": "reported", "at": event.at, "peer": event.peer}
+                yield _line("reported", event, "peer")
             case Ended() if mine:
                 reason = None if event.reason is None else event.reason.value
-                yield {
-                    "saw": "ended",
-                    "at": event.at,
-                    "peer": event.peer,
-                    "outcome": event.outcome.value,
-                    "reason": reason,
-                }
+                yield _line("ended", event, "peer", outcome=event.outcome.value, reason=reason)
             case Rejected() if mine or (party.learner and event.peer == LEARNER):
-                yield {"saw": "refusal", "at": event.at, "peer": event.peer, "about": event.about}
+                yield _line("refusal", event, "peer", "about")
+
+
+def _line(saw: str, event: Event, *fields: str, **extra: Any) -> Line:
+    """Builds one JSON object of an adversary's view from an event's time and ``fields``, plus ``extra`` values."""
+    return {"saw": saw, "at": event.at, **{name: getattr(event, name) for name in fields}, **extra}
 
 
 def _named(bits: bytes, members: Iterable[Name]) -> list[Name]:

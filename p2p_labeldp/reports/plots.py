@@ -138,17 +138,9 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band]) -> None:
 
 def _draw_accuracy(axis: Any, bands: Sequence[Band]) -> None:
     sizes = [band.cluster_size for band in bands]
-    axis.plot(
-        sizes, [band.accuracy_non_private for band in bands], ":", color=MODEL, label="accuracy, trained on true labels"
-    )
-    axis.plot(
-        sizes,
-        [band.accuracy for band in bands],
-        "o-",
-        color=MODEL,
-        markersize=4.5,
-        label="accuracy, trained on reports",
-    )
+    private, non_private = [band.accuracy for band in bands], [band.accuracy_non_private for band in bands]
+    axis.plot(sizes, non_private, ":", color=MODEL, label="accuracy, trained on true labels")
+    axis.plot(sizes, private, "o-", color=MODEL, markersize=4.5, label="accuracy, trained on reports")
     axis.set(xscale="log", xlabel="smallest cluster size $s$", ylabel="accuracy on held-out rows")
     _sizes_as_ticks(axis, sizes)
 

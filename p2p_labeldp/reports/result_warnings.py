@@ -61,11 +61,12 @@ def _due(result: Result) -> Iterator[Caution]:
             " publishes one person's label. This mechanism does not do that. Larger clusters make delta smaller.",
         )
     small = [cluster for cluster in result.clusters if cluster.size < SMALL_CLUSTER and cluster.delta > 0]
-    if small and any(cluster.flip_probability is not None for cluster in small):
+    if any(cluster.flip_probability is not None for cluster in small):
+        subject = "1 cluster has" if len(small) == 1 else f"{len(small):,} clusters have"
         least = min(cluster.size for cluster in small)
         yield Caution(
             code="small-clusters",
-            text=f"{_count(len(small), 'cluster has', 'clusters have')} fewer than {SMALL_CLUSTER} members; the"
+            text=f"{subject} fewer than {SMALL_CLUSTER} members; the"
             f" smallest has {least}. Small clusters protect less.",
         )
     weaker = [view for view in result.views if _weaker(view, learner)]
@@ -99,7 +100,3 @@ def _weaker(view: ViewResult, learner: ViewResult | None) -> bool:
     if learner is None or not view.view.startswith("learner+"):
         return False
     return view.epsilon > learner.epsilon or view.delta > learner.delta
-
-
-def _count(number: int, one: str, several: str) -> str:
-    return f"{number:,} {one if number == 1 else several}"

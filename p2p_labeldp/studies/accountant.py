@@ -223,7 +223,7 @@ class Accountant:
         if at is None:
             raise ConfigurationError("missing; a number above 0 and below 1 is needed, 1e-5 for example", field="delta")
         colluders_of(view)
-        return _each(at, "delta", lambda one: self._history.epsilon(view, one))
+        return _each(at, "delta", lambda value: self._history.epsilon(view, value))
 
     @overload
     def delta(self, epsilon: float, *, view: str = LEARNER) -> float: ...
@@ -240,7 +240,7 @@ class Accountant:
             ConfigurationError: An epsilon is out of range, or the adversary is unknown.
         """
         colluders_of(view)
-        return _each(epsilon, "epsilon", lambda one: self._history.delta(view, one))
+        return _each(epsilon, "epsilon", lambda value: self._history.delta(view, value))
 
     @property
     def parts(self) -> tuple[AnyRelease, ...]:
@@ -259,13 +259,13 @@ class Accountant:
         delta = self._history.default_delta or USUAL_DELTA
         return frame_of(
             {
-                "release": one.describe(),
-                "epsilon": one.epsilon(LEARNER, delta),
+                "release": release.describe(),
+                "epsilon": release.epsilon(LEARNER, delta),
                 "delta": delta,
-                "local_epsilon": one.epsilon(EVERYBODY, 0.0),
-                "kind": "exact" if one.is_exact(LEARNER) else "bound",
+                "local_epsilon": release.epsilon(EVERYBODY, 0.0),
+                "kind": "exact" if release.is_exact(LEARNER) else "bound",
             }
-            for one in self.parts
+            for release in self.parts
         )
 
     def plot(self, *, views: Sequence[str] = (LEARNER, EVERYBODY), ax: Any = None) -> Any:
@@ -378,14 +378,14 @@ class Accountant:
 
 
 def _copied(text: str) -> Accountant:
-    found = Accountant.from_json(text)
-    found._process = None
-    return found
+    accountant = Accountant.from_json(text)
+    accountant._process = None
+    return accountant
 
 
 def _numbers(values: object, name: str) -> Floats:
     found = np.asarray(values, dtype=object)
-    if not all(isinstance(one, Real) and not isinstance(one, bool) for one in found.flat):
+    if not all(isinstance(value, Real) and not isinstance(value, bool) for value in found.flat):
         raise ConfigurationError(f"{reprlib.repr(values)} given; only numbers are possible", field=name)
     return found.astype(np.float64)
 

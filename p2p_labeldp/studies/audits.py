@@ -120,13 +120,8 @@ def audit(
         draw = _noisy_counts(planned, size=cluster_size, honest=honest, seed=seed, drawn=on_rounds)
         bound = audit_count(draw, trials=trials, delta=delta or 0.0, confidence=confidence)
         failed = ("epsilon",) if bound.epsilon_lower > planned.epsilon else ()
-        found = {
-            "conformance": {},
-            "threshold": 1 - confidence,
-            "failed": failed,
-            "verdict": "fail" if failed else "pass",
-        }
-        return _found(asdict(bound) | found)
+        verdict = "fail" if failed else "pass"
+        return _audited(dict(asdict(bound), conformance={}, threshold=1 - confidence, failed=failed, verdict=verdict))
     for name, value in (("epsilon", epsilon), ("honest", honest)):
         if value is not None:
             raise ConfigurationError(f"{value} given; only the mechanism masked_counts takes it", field=name)
@@ -143,16 +138,15 @@ def audit(
         source = population_source.PopulationSource(
             cluster_size=cluster_size, flip_probability=flip, seed=seed, drawn=on_rounds
         )
-        return _found(
-            audits.audit(
-                source.draw_ones,
-                cluster_size=cluster_size,
-                flip_probability=flip,
-                trials=trials,
-                draw_rounds=source.draw_rounds,
-                **at,
-            ).record()
+        result = audits.audit(
+            source.draw_ones,
+            cluster_size=cluster_size,
+            flip_probability=flip,
+            trials=trials,
+            draw_rounds=source.draw_rounds,
+            **at,
         )
+        return _audited(result.record())
     network = NetworkSource(
         engine=engine,
         cluster_size=cluster_size,
@@ -162,7 +156,7 @@ def audit(
         playing=on_round,
     )
     rounds = network.draw_rounds(labels=audits.none_one_or_all(network.whole_rounds(trials), cluster_size))
-    return _found(audits.audit_of_rounds(rounds, flip_probability=flip, **at).record())
+    return _audited(audits.audit_of_rounds(rounds, flip_probability=flip, **at).record())
 
 
 def _noisy_counts(
@@ -198,7 +192,7 @@ def _of_mechanism(
             raise ConfigurationError(
                 f"{flip} given, but the flip probability of {name} is {claimed}", field="flip_probability"
             )
-        held = contract.check(
+        checked = contract.check(
             own,
             cluster_size=cluster_size,
             seed=seed,
@@ -206,12 +200,12 @@ def _of_mechanism(
             rows=max(2, min(2_000, audits.SHOWN_LABELS // cluster_size)),
         )
         rng = np.random.default_rng([seed, 6])
-        found: dict[str, Any] = {"conformance": {}, "threshold": SIGNIFICANCE, "failed": [], "verdict": "pass"}
-        if "outputs" in held.broken:  # nothing can be counted
-            found |= {"epsilon_lower": 0.0, "confidence": at["confidence"], "delta": at["delta"] or 0.0}
+        record: dict[str, Any] = {"conformance": {}, "threshold": SIGNIFICANCE, "failed": [], "verdict": "pass"}
+        if "outputs" in checked.broken:  # nothing can be counted
+            record |= {"epsilon_lower": 0.0, "confidence": at["confidence"], "delta": at["delta"] or 0.0}
         elif own_mechanism.flips(own):
             source = Source(mechanism=own, cluster_size=cluster_size, rng=rng)
-            found |= audits.audit(
+            record |= audits.audit(
                 source.ones,
                 cluster_size=cluster_size,
                 flip_probability=claimed,  # type: ignore[arg-type]  # a number: the mechanism flips
@@ -224,12 +218,12 @@ def _of_mechanism(
             bound = measured_epsilon(
                 own, cluster_size=cluster_size, trials=trials, rng=rng, delta=delta, confidence=at["confidence"]
             )
-            found |= {name: getattr(bound, name) for name in ("epsilon_lower", "confidence", "delta")}
-    if held.broken:
-        found |= {"verdict": "fail", "failed": sorted({*found["failed"], *held.broken})}
-    return _found({**found, "contract": held.clauses})
+            record |= {name: getattr(bound, name) for name in ("epsilon_lower", "confidence", "delta")}
+    if checked.broken:
+        record |= {"verdict": "fail", "failed": sorted({*record["failed"], *checked.broken})}
+    return _audited({**record, "contract": checked.clauses})
 
 
-def _found(record: dict[str, Any]) -> Audited:
+def _audited(record: dict[str, Any]) -> Audited:
     wanted = {name: record[name] for name in Audited.__dataclass_fields__ if name in record}
     return Audited(**{**wanted, "failed": tuple(record["failed"])})

@@ -134,22 +134,22 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     def predict(self, X: Any) -> npt.NDArray[Any]:
         """Returns the most probable class of each row, in the dtype of the labels that were given to ``fit``."""
         check_is_fitted(self)
-        found: npt.NDArray[Any] = self.estimator_.predict(validate_data(self, X, reset=False))
-        return found
+        predictions: npt.NDArray[Any] = self.estimator_.predict(validate_data(self, X, reset=False))
+        return predictions
 
     @available_if(_has_probabilities)  # type: ignore[untyped-decorator]  # scikit-learn has no types
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns class probabilities of the noisy label, not the true label: shape (n, K), ordered as ``classes_``."""
         check_is_fitted(self)
         known = self.estimator_.predict_proba(validate_data(self, X, reset=False))
-        found = np.zeros((len(known), len(self.classes_)))
-        found[:, np.searchsorted(self.classes_, self.estimator_.classes_)] = known
-        return found
+        probabilities = np.zeros((len(known), len(self.classes_)))
+        probabilities[:, np.searchsorted(self.classes_, self.estimator_.classes_)] = known
+        return probabilities
 
     def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
         """Returns the accuracy on true labels. It reads them, so the result is not private."""
-        found: float = super().score(X, y, sample_weight)
-        return found
+        accuracy: float = super().score(X, y, sample_weight)
+        return accuracy
 
     def __sklearn_clone__(self) -> LabelDPClassifier:
         copy: LabelDPClassifier = super().__sklearn_clone__()

@@ -75,7 +75,7 @@ def federate(
     overrides = [f"{key}={'none' if value is None else json.dumps(value)}" for key, value in (settings or {}).items()]
     prepared = experiment.prepare(configs.load(data, overrides), engine=engine, seed=seed)
     done = experiment.conclude(prepared, experiment.play(prepared))
-    spent = Accountant()
+    accountant = Accountant()
     if (masked := prepared.masked) is not None:
         sums = MaskedSums.of(
             masked.group,
@@ -85,14 +85,14 @@ def federate(
             sampling=prepared.planned.sampling_rate,
             rounds=done.rounds,
         )
-        spent.record(sums, seeded=True)
+        accountant.record(sums, seeded=True)
     elif (local := done.local) is not None and local.participations:
         noise, epsilon, reports = done.central.noise_multiplier, local.epsilon_report, local.participations
         if noise > 0:
             models = NoisySteps(
                 noise_multiplier=noise, sampling_probability=prepared.planned.sampling_rate, steps=done.rounds
             )
-            spent.record(UpdateRounds(models=models, report_epsilon=epsilon, reports=reports), seeded=True)
+            accountant.record(UpdateRounds(models=models, report_epsilon=epsilon, reports=reports), seeded=True)
         else:  # only the noise in the reports protects against readers of the models
-            spent.record(PureRelease(mechanism="updates", level=epsilon, times=reports), seeded=True)
-    return Federated(result=done, accountant=spent, warnings=tuple(prepared.warnings))
+            accountant.record(PureRelease(mechanism="updates", level=epsilon, times=reports), seeded=True)
+    return Federated(result=done, accountant=accountant, warnings=tuple(prepared.warnings))

@@ -72,8 +72,8 @@ def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
 
     # A gap stays an error in a column that had none in the training.
     columns = tuple(
-        replace(one, median=np.nan) if isinstance(one, NumberColumn) and not one.marked else one
-        for one in reading.columns
+        replace(column, median=np.nan) if isinstance(column, NumberColumn) and not column.marked else column
+        for column in reading.columns
     )
     with renaming_field({"data.csv": "X"}):
         found = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")

@@ -149,7 +149,7 @@ def account(
     anew = fresh and rounds > 1
     if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
         colluders = ()
-    stated = views.views(
+    guarantees = views.views(
         cluster_size=cluster_size,
         flip_probability=flip_probability,
         delta=delta,
@@ -167,9 +167,9 @@ def account(
         exchange=exchange,
         reports=None if reports == cluster_size else reports,
     )
-    spent = Accountant()
-    spent.record(*[release] * (rounds if anew else 1))
-    return Accounted(guarantees=tuple(stated), accountant=spent)
+    accountant = Accountant()
+    accountant.record(*[release] * (rounds if anew else 1))
+    return Accounted(guarantees=tuple(guarantees), accountant=accountant)
 
 
 @own_errors

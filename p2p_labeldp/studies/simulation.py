@@ -98,8 +98,7 @@ class Simulated(Tabular):
 
     def score(self, X: Any, y: npt.ArrayLike) -> float:
         """Share of rows that are predicted correctly. Numbers are compared by value: 1, 1.0 and "1" are one class."""
-        classes = [_spelling(value) for value in self.label_space.classes]
-        index = {spelling: place for place, spelling in enumerate(classes)}
+        index = {_spelling(name): i for i, name in enumerate(self.label_space.classes)}
         true = [index.get(_spelling(value), -1) for value in np.asarray(y, dtype=object).ravel().tolist()]
         predicted = [index[_spelling(value)] for value in self.predict(X).tolist()]
         if len(true) != len(predicted):
@@ -203,43 +202,43 @@ def simulate(
     )
 
 
-def _account_of(done: experiment.Run, *, seeded: bool) -> Accountant | None:
-    spent, mechanism = Accountant(), done.config.mechanism
+def _account_of(run: experiment.Run, *, seeded: bool) -> Accountant | None:
+    accountant, mechanism = Accountant(), run.config.mechanism
     if mechanism.kind == feature_sums.KIND:
-        planned = feature_sums.configured(mechanism, num_classes=done.basis.num_classes, peers=done.result.peers)
+        planned = feature_sums.configured(mechanism, num_classes=run.basis.num_classes, peers=run.result.peers)
         sums = MaskedSums.of(
             planned.group,
             share_variance=planned.share_variance,
             norm=math.sqrt(squared_sensitivity(planned.num_classes)) / 2,
-            numbers=planned.numbers(done.noisy.features.shape[1]),
+            numbers=planned.numbers(run.noisy.features.shape[1]),
         )
-        spent.record(sums, seeded=seeded)
-    elif done.basis.rosters and not done.result.groups:
-        permuted = done.config.exchange.kind == PERMUTE
+        accountant.record(sums, seeded=seeded)
+    elif run.basis.rosters and not run.result.groups:
+        permuted = run.config.exchange.kind == PERMUTE
         clusters = {
             Members(
                 size=roster.size,
                 flip_probability=roster.flip_probability,
                 holding_minimum=None if permuted or roster.holding_minimum == roster.size else roster.holding_minimum,
             )
-            for roster in done.basis.rosters
+            for roster in run.basis.rosters
         }
         release = LabelRounds(
             clusters=tuple(sorted(clusters, key=lambda members: members.size)),
-            num_classes=done.basis.num_classes,
-            exchange=done.config.exchange.kind,
+            num_classes=run.basis.num_classes,
+            exchange=run.config.exchange.kind,
             target_epsilon=mechanism.target_epsilon,
         )
-        spent.record(release, seeded=seeded)
-    elif done.result.views:
-        if not math.isfinite(done.result.views[0].epsilon):
+        accountant.record(release, seeded=seeded)
+    elif run.result.views:
+        if not math.isfinite(run.result.views[0].epsilon):
             return None  # an empty account would state an epsilon of 0
-        levels = {view.view: view.epsilon for view in done.result.views}
-        everyone = None if levels["learner+all"] == levels["learner"] else levels["learner+all"]
-        spent.record(
-            PureRelease(mechanism=mechanism.kind, level=levels["learner"], with_members=everyone), seeded=seeded
+        epsilons = {view.view: view.epsilon for view in run.result.views}
+        everyone = None if epsilons["learner+all"] == epsilons["learner"] else epsilons["learner+all"]
+        accountant.record(
+            PureRelease(mechanism=mechanism.kind, level=epsilons["learner"], with_members=everyone), seeded=seeded
         )
-    return spent
+    return accountant
 
 
 def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
@@ -251,7 +250,7 @@ def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | 
 
 
 def _spelling(value: object) -> str:
-    """Normalises a label as the table reader does, so that 1 equals 1.0 and Yes equals yes."""
+    """Normalises a label for comparison, so that 1 equals 1.0 and Yes equals yes."""
     text = " ".join(str(value).split()).casefold()
     try:
         return f"{float(text):.15g}"

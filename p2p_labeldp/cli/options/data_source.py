@@ -148,11 +148,8 @@ def asked(
     if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
         csv, configuration = configuration, None
     changes = list(overrides or [])
-    typed = {
-        key: value
-        for key, value in {"clusters.count": clusters, "mechanism.target_epsilon": epsilon}.items()
-        if value is not None
-    }
+    shortcuts = {"clusters.count": clusters, "mechanism.target_epsilon": epsilon}
+    typed = {key: value for key, value in shortcuts.items() if value is not None}
     options = _options(own=csv is not None, typed=typed, overrides=changes)
     changes += [f"{key}={value}" for key, value in typed.items()]
     fixed = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)

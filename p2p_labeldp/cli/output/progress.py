@@ -95,22 +95,22 @@ class Several:
     """Forwards the progress of a round to several receivers. Receivers given as ``None`` are ignored."""
 
     def __init__(self, *told: Progress | None) -> None:
-        self._receivers = [one for one in told if one is not None]
+        self._receivers = [receiver for receiver in told if receiver is not None]
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """Notifies every receiver that the round begins."""
-        for one in self._receivers:
-            one.playing(peers=peers, clusters=clusters, engine=engine, pace=pace)
+        for receiver in self._receivers:
+            receiver.playing(peers=peers, clusters=clusters, engine=engine, pace=pace)
 
     def happened(self, fact: Event) -> None:
         """Forwards an event to every receiver."""
-        for one in self._receivers:
-            one.happened(fact)
+        for receiver in self._receivers:
+            receiver.happened(fact)
 
     def learning(self) -> None:
         """Notifies every receiver that the round is over and training begins."""
-        for one in self._receivers:
-            one.learning()
+        for receiver in self._receivers:
+            receiver.learning()
 
 
 @contextmanager

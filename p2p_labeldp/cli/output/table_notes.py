@@ -39,7 +39,7 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
     except user_tables.UnsettledTable as exc:
         raise _unsettled(exc) from exc
     assert table is not None
-    _say(table.findings, local=say)
+    _print_notes(table.findings, local=say)
     public_seed = experiment.PUBLIC_SEED if seed is None else seed
     split = experiment.split_of(config, seed=public_seed)
     if say:
@@ -60,7 +60,7 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
     return msgspec.structs.replace(config, clusters=msgspec.structs.replace(config.clusters, count=found.count)), found
 
 
-def _say(findings: Iterable[Finding], *, local: bool) -> None:
+def _print_notes(findings: Iterable[Finding], *, local: bool) -> None:
     """Prints notes about a table. Notes that depend on labels appear only if ``local``, marked as not private."""
     for finding in findings:
         if not finding.reads_labels:
@@ -75,10 +75,10 @@ def _unsettled(exc: UnsettledTable) -> ConfigurationError:
     A single question becomes the error's text. Several questions are printed, and the error gives their number.
     """
     questions = exc.questions
-    _say((finding for finding in exc.findings if not finding.open), local=True)
+    _print_notes((finding for finding in exc.findings if not finding.open), local=True)
     if len(questions) == 1:
         return exc
-    _say(questions, local=True)
+    _print_notes(questions, local=True)
     return ConfigurationError(
         f"{len(questions)} questions above are open; suggested answers: {exc.answers}", field=questions[0].field
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
 import numpy as np
 import numpy.typing as npt
@@ -15,42 +16,24 @@ _SITES, _DIMENSIONS, _RARE = 15, 8, 0.05
 Rows = tuple[npt.NDArray[np.float64], npt.NDArray[np.uint8]]
 
 
-def _breast_cancer(random: np.random.RandomState, wanted: int) -> Rows:
-    """Wisconsin diagnostic breast cancer: 569 rows, 30 features."""
-    from sklearn.datasets import load_breast_cancer
+def _scikit_learn(loader: str, random: np.random.RandomState, wanted: int) -> Rows:
+    """Loads a data set with the function of ``sklearn.datasets`` that ``loader`` names."""
+    from sklearn import datasets
 
-    features, labels = load_breast_cancer(return_X_y=True)
-    return _floats(features), labels.astype(np.uint8)
+    features, labels = getattr(datasets, loader)(return_X_y=True)
+    return np.ascontiguousarray(features, dtype=np.float64), labels.astype(np.uint8)
+
+
+_breast_cancer = partial(_scikit_learn, "load_breast_cancer")  # Wisconsin diagnostic data: 569 rows, 30 features
+_ten_digits = partial(_scikit_learn, "load_digits")  # handwritten digits of 8 x 8 pixels: 1,797 rows, 64 features
+_iris = partial(_scikit_learn, "load_iris")  # Fisher's iris: 150 rows, 4 features
+_wine = partial(_scikit_learn, "load_wine")  # wines of three cultivars: 178 rows, 13 features
 
 
 def _digits(random: np.random.RandomState, wanted: int) -> Rows:
-    """Handwritten digits of 8 x 8 pixels, even against odd: 1,797 rows, 64 features."""
+    """Loads the handwritten digits with two classes, even and odd."""
     features, digits = _ten_digits(random, wanted)
     return features, digits % 2
-
-
-def _ten_digits(random: np.random.RandomState, wanted: int) -> Rows:
-    """Handwritten digits with all ten classes."""
-    from sklearn.datasets import load_digits
-
-    features, digits = load_digits(return_X_y=True)
-    return _floats(features), digits.astype(np.uint8)
-
-
-def _iris(random: np.random.RandomState, wanted: int) -> Rows:
-    """Fisher's iris: 150 rows, 4 features."""
-    from sklearn.datasets import load_iris
-
-    features, labels = load_iris(return_X_y=True)
-    return _floats(features), labels.astype(np.uint8)
-
-
-def _wine(random: np.random.RandomState, wanted: int) -> Rows:
-    """Wines of three cultivars: 178 rows, 13 features."""
-    from sklearn.datasets import load_wine
-
-    features, labels = load_wine(return_X_y=True)
-    return _floats(features), labels.astype(np.uint8)
 
 
 def _synthetic(random: np.random.RandomState, wanted: int) -> Rows:
@@ -95,7 +78,3 @@ SOURCES: dict[str, Source] = {
     "synthetic": _source(("a", "b"), _synthetic),
     "wine": _source(("class_0", "class_1", "class_2"), _wine),
 }
-
-
-def _floats(features: npt.ArrayLike) -> npt.NDArray[np.float64]:
-    return np.ascontiguousarray(features, dtype=np.float64)

@@ -70,17 +70,12 @@ def find(name: str) -> ImageSet:
     return IMAGE_SETS[name]
 
 
-def _idx(sums: tuple[str, str, str, str]) -> tuple[tuple[DataFile, ...], tuple[DataFile, ...]]:
-    """Describes the four files of an IDX data set. Image files (28 x 28) have 16 header bytes, label files 8."""
-    pairs = []
-    for part, rows, (images, labels) in (("train", 60_000, sums[:2]), ("t10k", 10_000, sums[2:])):
-        pairs.append(
-            (
-                DataFile(name=f"{part}-images-idx3-ubyte", size=16 + rows * 784, sha256=images),
-                DataFile(name=f"{part}-labels-idx1-ubyte", size=8 + rows, sha256=labels),
-            )
-        )
-    return pairs[0], pairs[1]
+def _idx(part: str, rows: int, images_sha256: str, labels_sha256: str) -> tuple[DataFile, DataFile]:
+    """Describes an IDX file of 28 x 28 images and its label file. Their headers have 16 and 8 bytes."""
+    return (
+        DataFile(name=f"{part}-images-idx3-ubyte", size=16 + rows * 784, sha256=images_sha256),
+        DataFile(name=f"{part}-labels-idx1-ubyte", size=8 + rows, sha256=labels_sha256),
+    )
 
 
 def _batch(name: str, sha256: str) -> DataFile:
@@ -88,31 +83,24 @@ def _batch(name: str, sha256: str) -> DataFile:
     return DataFile(name=name, size=10_000 * 3073, sha256=sha256)
 
 
-_MNIST = _idx(
-    (
-        "ba891046e6505d7aadcbbe25680a0738ad16aec93bde7f9b65e87a2fc25776db",
-        "65a50cbbf4e906d70832878ad85ccda5333a97f0f4c3dd2ef09a8a9eef7101c5",
-        "0fa7898d509279e482958e8ce81c8e77db3f2f8254e26661ceb7762c4d494ce7",
-        "ff7bcfd416de33731a308c3f266cc351222c34898ecbeaf847f06e48f7ec33f2",
-    )
-)
-_FASHION = _idx(
-    (
-        "c59f468a2f672dc815687fe0f83887768d799fd8a3f3276145d20f83aa44d888",
-        "bad3541b69d912435c50bb6ba87bec294ff4f6a2e1246121d8633921760443d9",
-        "5b4141f0afbad91edebe8549f8fcffe087ea10ca49f1dbef5c9a5cd8815ce37b",
-        "0402a96d92fd2663957122ceb108a494c5af83dab82d92729df917d7dec38c34",
-    )
-)
-
 IMAGE_SETS: dict[str, ImageSet] = {
     found.name: found
     for found in (
         ImageSet(
             name="mnist",
             classes=LabelSpace(classes=tuple("0123456789")),
-            train=_MNIST[0],
-            test=_MNIST[1],
+            train=_idx(
+                "train",
+                60_000,
+                "ba891046e6505d7aadcbbe25680a0738ad16aec93bde7f9b65e87a2fc25776db",
+                "65a50cbbf4e906d70832878ad85ccda5333a97f0f4c3dd2ef09a8a9eef7101c5",
+            ),
+            test=_idx(
+                "t10k",
+                10_000,
+                "0fa7898d509279e482958e8ce81c8e77db3f2f8254e26661ceb7762c4d494ce7",
+                "ff7bcfd416de33731a308c3f266cc351222c34898ecbeaf847f06e48f7ec33f2",
+            ),
             sources=(
                 "http://yann.lecun.com/exdb/mnist/",
                 "https://storage.googleapis.com/cvdf-datasets/mnist/",
@@ -127,8 +115,18 @@ IMAGE_SETS: dict[str, ImageSet] = {
                     *("Sandal", "Shirt", "Sneaker", "Bag", "Ankle boot"),
                 )
             ),
-            train=_FASHION[0],
-            test=_FASHION[1],
+            train=_idx(
+                "train",
+                60_000,
+                "c59f468a2f672dc815687fe0f83887768d799fd8a3f3276145d20f83aa44d888",
+                "bad3541b69d912435c50bb6ba87bec294ff4f6a2e1246121d8633921760443d9",
+            ),
+            test=_idx(
+                "t10k",
+                10_000,
+                "5b4141f0afbad91edebe8549f8fcffe087ea10ca49f1dbef5c9a5cd8815ce37b",
+                "0402a96d92fd2663957122ceb108a494c5af83dab82d92729df917d7dec38c34",
+            ),
             sources=("http://fashion-mnist.s3-website.eu-central-1.amazonaws.com/",),
         ),
         ImageSet(

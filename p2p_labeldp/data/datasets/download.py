@@ -79,22 +79,22 @@ def _from_sources(
     names = [wanted.archive] if wanted.archive else [f"{file.name}.gz" for file in missing]
     written: list[Path] = []
     for name in names:
-        refused = []
+        failures = []
         for source in sources:
             say(f"{source}{name}")
             try:
-                got = _download(source + name, scratch / name)
+                downloaded = _download(source + name, scratch / name)
                 if wanted.archive:
-                    written += _unpacked(wanted, missing, got, home, scratch)
+                    written += _unpacked(wanted, missing, downloaded, home, scratch)
                 else:
                     file = next(one for one in missing if name == f"{one.name}.gz")
-                    _compare(file, _whole(got, file))
-                    written.append(Path(shutil.move(got, home / name)))
+                    _verify_checksum(file, _decompress(downloaded, file))
+                    written.append(Path(shutil.move(downloaded, home / name)))
                 break
             except TransportError as exc:
-                refused.append(f"{source}{name} {exc}")
+                failures.append(f"{source}{name} {exc}")
         else:
-            raise TransportError("; ".join(refused))
+            raise TransportError("; ".join(failures))
     return written
 
 
@@ -121,14 +121,14 @@ def _reason(error: Exception) -> str:
     return type(error).__name__
 
 
-def _whole(path: Path, file: DataFile) -> bytes:
+def _decompress(path: Path, file: DataFile) -> bytes:
     try:
         return read(path, most=file.size + 1)
     except (EOFError, zlib.error, OSError) as exc:
         raise TransportError("the download is truncated or not a valid gzip file") from exc
 
 
-def _compare(file: DataFile, content: bytes) -> None:
+def _verify_checksum(file: DataFile, content: bytes) -> None:
     if hashlib.sha256(content).hexdigest() != file.sha256:
         what = "truncated" if len(content) < file.size else "altered"
         raise TransportError(
@@ -145,7 +145,7 @@ def _unpacked(wanted: ImageSet, missing: list[DataFile], archive: Path, home: Pa
             for file in missing:
                 member = members.extractfile(f"{wanted.folder}/{file.name}")
                 content = b"" if member is None else member.read(file.size + 1)
-                _compare(file, content)
+                _verify_checksum(file, content)
                 ready.append(scratch / file.name)
                 ready[-1].write_bytes(content)
     except (tarfile.TarError, EOFError, zlib.error) as exc:

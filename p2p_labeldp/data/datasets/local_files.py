@@ -74,13 +74,8 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
             f"download it with `p2p-labeldp data fetch {wanted.name}`, or give its directory with --data-dir"
             f" or {VARIABLE}"
         )
-        return Found(
-            file=file,
-            path=None,
-            state=FileState.MISSING,
-            content=b"",
-            detail=f"{wanted.name}/{file.name} is missing in {str(directory)!r}: {hint}",
-        )
+        detail = f"{wanted.name}/{file.name} is missing in {str(directory)!r}: {hint}"
+        return Found(file=file, path=None, state=FileState.MISSING, content=b"", detail=detail)
     try:
         content = read(path, most=file.size + 1)
     except (EOFError, zlib.error):
@@ -90,10 +85,10 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
     if len(content) < file.size:
         detail = f"{str(path)!r} is truncated: {len(content)} of {file.size} bytes can be read; fetch it again"
         return Found(file=file, path=path, state=FileState.TRUNCATED, content=content, detail=detail)
-    seen = hashlib.sha256(content).hexdigest()
-    if seen != file.sha256:
+    digest = hashlib.sha256(content).hexdigest()
+    if digest != file.sha256:
         detail = (
-            f"{str(path)!r} is altered: its SHA-256 is {seen[:16]}.. instead of {file.sha256[:16]}..; fetch it"
+            f"{str(path)!r} is altered: its SHA-256 is {digest[:16]}.. instead of {file.sha256[:16]}..; fetch it"
             " again, or set data.verify = false for results that say unverified"
         )
         return Found(file=file, path=path, state=FileState.UNVERIFIED, content=content, detail=detail)
@@ -108,11 +103,8 @@ def find(wanted: ImageSet, file: DataFile, directory: Path) -> Path | None:
 def read(path: Path, *, most: int) -> bytes:
     """Reads at most ``most`` bytes of a file, decompressed if its name ends in .gz. The limit keeps a small compressed
     file from filling the memory."""
-    if path.suffix == ".gz":
-        with gzip.open(path) as stream:
-            return stream.read(most)
-    with path.open("rb") as plain:
-        return plain.read(most)
+    with gzip.open(path) if path.suffix == ".gz" else path.open("rb") as stream:
+        return stream.read(most)
 
 
 def _places(wanted: ImageSet, file: DataFile, directory: Path) -> Iterator[Path]:

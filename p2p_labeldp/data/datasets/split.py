@@ -91,10 +91,7 @@ def load(
     order = random.permutation(len(labels))
     held_out = math.ceil(len(labels) * test_share)
     available = len(labels) - held_out
-    if peers is not None and peers > available:
-        raise ConfigurationError(
-            f"{peers} given; 2 to {available} are possible, one for each training row of {name}", field="data.peers"
-        )
+    _check_peers(peers, available, name)
     if available < 2:
         raise ConfigurationError(
             f"{test_share!r} leaves {available} training rows; at least 2 are needed", field="data.test_share"
@@ -115,10 +112,7 @@ def _images(
 ) -> Split:
     found = read_images(name, directory=directory, verify=verify)
     available = len(found.train_labels)
-    if peers is not None and peers > available:
-        raise ConfigurationError(
-            f"{peers} given; 2 to {available} are possible, one for each training row of {name}", field="data.peers"
-        )
+    _check_peers(peers, available, name)
     train = random.permutation(available)[:peers]
     return Split(
         train_features=found.train_pixels[train] / 255.0,
@@ -129,6 +123,13 @@ def _images(
         name=name,
         verified=found.verified,
     )
+
+
+def _check_peers(peers: int | None, available: int, name: str) -> None:
+    if peers is not None and peers > available:
+        raise ConfigurationError(
+            f"{peers} given; 2 to {available} are possible, one for each training row of {name}", field="data.peers"
+        )
 
 
 def _rows_for(training_rows: int, test_share: float) -> int:

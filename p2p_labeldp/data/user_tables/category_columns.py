@@ -31,8 +31,8 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
         text = column.cells.texts[code]
         text = replacements.get(text, text)
         counts[text] = counts.get(text, 0) + int(column.counts[code])
-    same, unsure = merged(counts) if len(counts) <= MOST_TEXTS else ({}, [])
-    for text, meant in same.items():
+    spellings, ambiguous = merged(counts) if len(counts) <= MOST_TEXTS else ({}, [])
+    for text, meant in spellings.items():
         counts[meant] += counts.pop(text)
     date = next((text for text in counts if _DATE.fullmatch(text)), None)
     if len(counts) > MAX_CATEGORIES:
@@ -43,7 +43,7 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
         return column.left_out(why, hint=hint)
     if len(counts) == 1 and not column.missing:
         return column.left_out("it never changes")
-    findings = [*_merges(column, same), *_doubts(column, unsure, counts)]
+    findings = [*_merge_notes(column, spellings), *_spelling_notes(column, ambiguous, counts)]
     if date is not None and not _ISO.fullmatch(date):
         findings.append(
             column.note(f"{column.name!r}: dates such as {date!r} are categories, named as they are written")
@@ -52,7 +52,7 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     reading = CategoryColumn(
         name=column.name,
         categories=(*categories, "missing") if column.missing else categories,
-        texts={**same, **{text: same.get(meant, meant) for text, meant in replacements.items()}},
+        texts={**spellings, **{text: spellings.get(meant, meant) for text, meant in replacements.items()}},
         gaps=column.missing > 0,
     )
     return Decision(
@@ -63,9 +63,9 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     )
 
 
-def _merges(column: Column, same: dict[str, str]) -> list[Finding]:
+def _merge_notes(column: Column, spellings: dict[str, str]) -> list[Finding]:
     by_meant: dict[str, list[str]] = {}
-    for text, meant in same.items():
+    for text, meant in spellings.items():
         by_meant.setdefault(meant, []).append(text)
     return [
         column.note(
@@ -75,14 +75,14 @@ def _merges(column: Column, same: dict[str, str]) -> list[Finding]:
     ]
 
 
-def _doubts(column: Column, unsure: list[tuple[str, str]], counts: dict[str, int]) -> list[Finding]:
+def _spelling_notes(column: Column, ambiguous: list[tuple[str, str]], counts: dict[str, int]) -> list[Finding]:
     findings = []
     words = {text: word for text, word in abbreviated(counts).items() if text not in column.choice.texts}
     if words:
         answer = [argument for text, word in words.items() for argument in column.read_as(f"{text}={word}")]
         pairs = ", ".join(f"{text!r} for {word!r}" for text, word in words.items())
         findings.append(column.note(f"{column.name!r}: short forms, {pairs}? Then {quoted(answer)}", *answer))
-    for text, other in unsure:
+    for text, other in ambiguous:
         if text in words:
             continue
         findings.append(

@@ -10,7 +10,7 @@ import re
 import unicodedata
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import count
+from itertools import compress, count
 from typing import Any, overload
 
 import numpy as np
@@ -86,7 +86,7 @@ class Cells(Sequence[str]):
         if used.all():
             return Cells(self.texts, codes, self.typed)
         place = np.cumsum(used, dtype=np.int32) - 1
-        texts = [text for text, one in zip(self.texts, used.tolist(), strict=True) if one]
+        texts = list(compress(self.texts, used.tolist()))
         return Cells(texts, place[codes].astype(np.int32), None if self.typed is None else self.typed[used])
 
 
@@ -148,9 +148,6 @@ def plain(value: object) -> str:
     """Converts a cell's value to text. 5.0 becomes '5', a date loses the time 00:00:00, and None and NaN become ''."""
     if value is None or value != value:
         return ""
-    if isinstance(value, bool):
-        return str(value)
     if isinstance(value, float):
         return str(int(value)) if value.is_integer() and abs(value) < 1e15 else repr(value)
-    text = str(value)
-    return text.removesuffix(" 00:00:00")
+    return str(value).removesuffix(" 00:00:00")

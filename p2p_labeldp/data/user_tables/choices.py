@@ -86,11 +86,10 @@ def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
     for entry in read:
         name = max((name for name in rows.names if entry.startswith(f"{name}:")), key=len, default=None)
         if name is None:
-            stem, colon, _ = entry.partition(":")
+            stem, colon, what = entry.partition(":")
             if not colon:
                 raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
             name = check_column(stem, rows, READ)
-            what = entry[len(stem) + 1 :]
         else:
             what = entry[len(name) + 1 :]
         text, equals, reading = what.rpartition("=")

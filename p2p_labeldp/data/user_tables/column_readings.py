@@ -55,9 +55,7 @@ def missing_texts(cells: Cells, said: Mapping[str, str] = MappingProxyType({})) 
     if said or not cells.plain:
         gaps = [said[text] == "" if text in said else is_missing(text) for text in cells.texts]
         return np.array(gaps, dtype=np.bool_)
-    found = np.zeros(len(cells.texts), dtype=np.bool_)
-    found[[i for i, text in enumerate(cells.texts) if text in _PLAIN_GAPS]] = True
-    return found
+    return np.array([text in _PLAIN_GAPS for text in cells.texts], dtype=np.bool_)
 
 
 class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", tag="number"):
@@ -96,7 +94,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         return np.array(found, dtype=np.float64)
 
     def _value(self, text: str, decimal: str) -> float:
-        if self.texts and text in self.texts:
+        if text in self.texts:
             value = self.texts[text]
             return np.nan if value is None else value
         if decimal != "," or "." not in text:
@@ -133,7 +131,7 @@ def _plain_values(texts: list[str], decimal: str) -> Floats | None:
         values = np.array([float(text or "nan") for text in texts], dtype=np.float64)
     except ValueError:
         return None
-    return values if not (np.abs(values) >= MAX_NUMBER).any() else None
+    return None if (np.abs(values) >= MAX_NUMBER).any() else values
 
 
 class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", tag="category"):

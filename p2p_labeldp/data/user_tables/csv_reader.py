@@ -65,10 +65,7 @@ def parse(data: bytes, *, encoding: str | None = None, separator: str | None = N
         raise ConfigurationError("the file is empty; a header line and one row for each person are needed", field=FIELD)
     chosen, header = _separator(sample[skipped:], separator, label)
     check_size(data.count(b"\n") - header.line, len(header.names))  # fail before the slow parsing
-    lines = _lines(data, name)
-    for _ in range(skipped):
-        next(lines)
-    parts = _parts(lines, chosen, skipped)
+    parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
     found = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"))
     return Rows(
         names=found.names,
@@ -86,14 +83,14 @@ def _lines(data: bytes, encoding: str) -> Iterator[str]:
 def _separator(sample: list[str], given: str | None, label: str | None) -> tuple[str, Header]:
     """Detects the separator from the first lines, and returns it with the header."""
     found: dict[str, tuple[tuple[bool, int, int], Header]] = {}
-    troubles: list[ConfigurationError] = []
+    errors: list[ConfigurationError] = []
     for candidate in [given] if given else [*SEPARATORS, " "]:
         if candidate == " " and found:
             break  # R's write.table puts spaces between fields; in other files, spaces belong to the fields
         try:
             records = _sample_records(sample, candidate)
         except ConfigurationError as exc:
-            troubles.append(exc)
+            errors.append(exc)
             continue
         width, count = Counter(len(record) for _, record in records).most_common(1)[0]
         if width < 2 and not given:
@@ -105,8 +102,8 @@ def _separator(sample: list[str], given: str | None, label: str | None) -> tuple
     if found:
         best = max(found, key=lambda candidate: found[candidate][0])
         return best, found[best][1]
-    if troubles:
-        raise troubles[0]
+    if errors:
+        raise errors[0]
     raise ConfigurationError(
         "no comma, semicolon, tab or bar divides the file's lines; a header line and two columns or more are needed",
         field=FIELD,
@@ -116,19 +113,15 @@ def _separator(sample: list[str], given: str | None, label: str | None) -> tuple
 def _sample_records(sample: list[str], separator: str) -> list[tuple[int, Record]]:
     """Parses the first lines of a file. Returns the non-empty records with their line numbers."""
     records: list[tuple[int, Record]] = []
-    parts = _parts(iter(sample), separator, 0)
-    while True:
-        try:
-            part = next(parts, None)
-        except ConfigurationError:
-            if len(records) < SAMPLE // 2:  # otherwise the sample ends within a quoted field
-                raise
-            part = None
-        if part is None:
-            return records
-        records += [
-            (int(line), record) for record, line in zip(*part, strict=True) if any(cell.strip() for cell in record)
-        ]
+    try:
+        for batch, ends in _parts(iter(sample), separator, 0):
+            for record, line in zip(batch, ends, strict=True):
+                if any(cell.strip() for cell in record):
+                    records.append((int(line), record))
+    except ConfigurationError:
+        if len(records) < SAMPLE // 2:  # otherwise the sample ends within a quoted field
+            raise
+    return records
 
 
 def _parts(lines: Iterator[str], separator: str, skipped: int) -> Iterator[Part]:

@@ -32,23 +32,23 @@ def decimal_signs(
             raise ConfigurationError(f"{given!r} given; . or , is possible", field="data.decimal")
         return dict.fromkeys(columns, given), []
     seen = {name: _signs(cells) for name, cells in columns.items()}
-    commas = next((name for name, one in seen.items() if one.comma), None)
-    points = next((name for name, one in seen.items() if one.point), None)
+    commas = next((name for name, evidence in seen.items() if evidence.comma), None)
+    points = next((name for name, evidence in seen.items() if evidence.point), None)
     found: dict[str, str] = {}
     findings: list[Finding] = []
     unsure: list[str] = []
-    for name, one in seen.items():
-        if one.comma and one.point:
+    for name, evidence in seen.items():
+        if evidence.comma and evidence.point:
             found[name] = ""
-            if one.either_comma or one.either_point:
-                findings.append(_mixed(name, one))
-        elif one.comma or one.point:
-            found[name] = "," if one.comma else "."
-        elif not (one.either_comma or one.either_point) or (one.ungrouped and not one.either_comma):
+            if evidence.either_comma or evidence.either_point:
+                findings.append(_mixed(name, evidence))
+        elif evidence.comma or evidence.point:
+            found[name] = "," if evidence.comma else "."
+        elif not (evidence.either_comma or evidence.either_point) or (evidence.ungrouped and not evidence.either_comma):
             found[name] = "."
         elif (commas is None) != (points is None):
             found[name] = "," if commas else "."
-            findings += _noted(name, one, found[name], because=_example(seen, commas or points or ""))
+            findings += _noted(name, evidence, found[name], because=_example(seen, commas or points or ""))
         else:
             unsure.append(name)
     if unsure:
@@ -72,12 +72,10 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
     commas = next(((name, one.either_comma) for name, one in seen.items() if one.either_comma), None)
     points = next(((name, one.either_point) for name, one in seen.items() if one.either_point), None)
     if points and not commas:
-        small = any(one.small for one in seen.values())
-        if separator == "," or not small:  # next to values such as 900, 4.100 could mean 4100
-            notes = (
-                [] if separator == "," else _noted(points[0], seen[points[0]], ".", because="no value shows another")
-            )
-            return ".", notes
+        if separator == ",":
+            return ".", []
+        if not any(one.small for one in seen.values()):  # next to values such as 900, 4.100 could mean 4100
+            return ".", _noted(points[0], seen[points[0]], ".", because="no value shows another")
     elif points and commas and separator in (",", ";"):
         sign = "," if separator == ";" else "."
         because = f"{'semicolons' if separator == ';' else 'commas'} divide the fields"
@@ -96,13 +94,13 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
 
 
 def _example(seen: Mapping[str, Signs], name: str) -> str:
-    one = seen[name]
-    return f"{name!r} has {one.comma or one.point!r}"
+    evidence = seen[name]
+    return f"{name!r} has {evidence.comma or evidence.point!r}"
 
 
-def _noted(name: str, one: Signs, sign: str, *, because: str) -> list[Finding]:
-    text = one.either_comma or one.either_point
-    if text is None or (one.either_comma is None and sign == "." and because.startswith("'")):
+def _noted(name: str, evidence: Signs, sign: str, *, because: str) -> list[Finding]:
+    text = evidence.either_comma or evidence.either_point
+    if text is None or (evidence.either_comma is None and sign == "." and because.startswith("'")):
         return []
     read = number(text, sign)
     other = "." if sign == "," else ","

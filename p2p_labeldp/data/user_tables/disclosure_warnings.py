@@ -41,10 +41,11 @@ def warnings(rows: Rows, found: Features, *, label: str) -> list[str]:
                 f"{name!r} has the label's name in its name; if it reveals the label, no label is protected: remove it"
                 " with --leave-out"
             )
-    most = max((_repeats(rows, name) for name in rows.names if name != label and _names_people(name)), default=(1, ""))
-    if most[0] > 1:
+    person_ids = [name for name in rows.names if name != label and is_numbered(name) and _PERSON.search(name)]
+    repeats, column = max((_repeats(rows, name) for name in person_ids), default=(1, ""))
+    if repeats > 1:
         lines.append(
-            f"{most[1]!r} repeats, up to {most[0]} rows for one value: the guarantee is for one row, and weaker for a"
+            f"{column!r} repeats, up to {repeats} rows for one value: the guarantee is for one row, and weaker for a"
             " person with several; keep one row for each person"
         )
     same = _repeated_rows(found)
@@ -102,10 +103,6 @@ def _accuracy_alone(column: npt.NDArray[np.float64], labels: npt.NDArray[np.inte
     classes = int(labels.max()) + 1
     counts = np.bincount(place.ravel() * classes + labels, minlength=(int(place.max()) + 1) * classes)
     return float(counts.reshape(-1, classes).max(axis=1).sum() / len(labels))
-
-
-def _names_people(name: str) -> bool:
-    return is_numbered(name) and bool(_PERSON.search(name))
 
 
 def _repeats(rows: Rows, name: str) -> tuple[int, str]:

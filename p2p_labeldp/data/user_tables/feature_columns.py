@@ -121,11 +121,11 @@ def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
                 found.add(feature, values, name)
     found.findings = _grouped(found.findings)
     found.notes = [finding.text for finding in found.findings if not finding.open]
-    _check_number(found, label)
+    _check_feature_count(found, label)
     return found
 
 
-def _check_number(found: Features, label: str) -> None:
+def _check_feature_count(found: Features, label: str) -> None:
     if not found.columns and not any(finding.open for finding in found.findings):
         raise ConfigurationError(
             f"no column beside {label!r} can be a feature; add a column whose values vary", field=FIELD
@@ -157,19 +157,19 @@ def _decided(column: Column) -> Decision:
 
 def _grouped(findings: list[Finding]) -> list[Finding]:
     """Merges the questions about columns with too many empty cells into one question."""
-    empty = [one for one in findings if one.open and one.text.startswith("empty in ")]
+    empty = [item for item in findings if item.open and item.text.startswith("empty in ")]
     if not empty:
         return findings
-    names = [str(one.column) for one in empty]
-    answer = tuple(argument for one in empty for argument in one.answer)
+    names = [str(item.column) for item in empty]
+    answer = tuple(argument for item in empty for argument in item.answer)
     if len(empty) == 1:
         text = f"column {names[0]!r} is {empty[0].text}, more than {MAX_MISSING:.0%}; fill it in, or {quoted(answer)}"
     else:
-        listed = ", ".join(f"{name!r} ({one.text.split()[2]})" for name, one in zip(names, empty, strict=True))
+        listed = ", ".join(f"{name!r} ({item.text.split()[2]})" for name, item in zip(names, empty, strict=True))
         text = (
             f"{len(names)} columns are empty in more than {MAX_MISSING:.0%} of the rows: {listed}; fill them in, or"
             f" {quoted(answer)}"
         )
     first = findings.index(empty[0])
     question = Finding(text=text, column=names[0] if len(names) == 1 else None, answer=answer, open=True)
-    return [*findings[:first], question, *(one for one in findings[first:] if one not in empty)]
+    return [*findings[:first], question, *(item for item in findings[first:] if item not in empty)]

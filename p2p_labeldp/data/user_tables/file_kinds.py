@@ -9,7 +9,6 @@ import gzip
 import io
 import zipfile
 import zlib
-from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
@@ -52,6 +51,7 @@ _NO_TABLE = {
     b"\x80\x04\x95": "a Python pickle; in Python: pandas.read_pickle(FILE).to_csv('table.csv', index=False)",
     b"{\\rtf": "a text document; copy the table into a spreadsheet and save that",
 }
+_DAMAGED = "damaged: its end is missing, or bytes were changed; copy it again"
 _TAGS = (b"<!doctype html", b"<html", b"<table")
 
 
@@ -98,7 +98,7 @@ def _unpacked(data: bytes, name: str, member: str | None, depth: int = 0) -> Con
             with gzip.GzipFile(fileobj=io.BytesIO(data)) as packed:
                 inner = _bounded(packed, len(data), name)
         except (OSError, EOFError, zlib.error) as exc:
-            raise _refused(name, "damaged: its end is missing, or bytes were changed; copy it again") from exc
+            raise _refused(name, _DAMAGED) from exc
         return _unpacked(inner, name.removesuffix(".gz"), member, depth + 1)
     if data.startswith(b"PK\x03\x04") and depth < 2:
         return _of_archive(data, name, member, depth)
@@ -125,21 +125,23 @@ def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Conte
     try:
         archive = zipfile.ZipFile(io.BytesIO(data))
     except (zipfile.BadZipFile, ValueError, NotImplementedError) as exc:  # the last: unknown ZIP version
-        raise _refused(name, "damaged: its end is missing, or bytes were changed; copy it again") from exc
+        raise _refused(name, _DAMAGED) from exc
     with archive:
-        files = [one for one in archive.infolist() if not one.is_dir()]
-        _check_sizes(files, len(data), name)
-        names = {one.filename for one in files}
+        files = [file for file in archive.infolist() if not file.is_dir()]
+        _check_size(sum(file.file_size for file in files), len(data), name)
+        names = {file.filename for file in files}
         if "xl/workbook.xml" in names or "xl/workbook.bin" in names or "content.xml" in names:
             return Content(kind="workbook", data=data, name=name)
-        if any(one.endswith(".iwa") for one in names):
+        if any(file.endswith(".iwa") for file in names):
             raise _refused(name, "an Apple Numbers document; in Numbers: File, Export To, Excel")
-        if any(one.startswith(("word/", "ppt/")) for one in names):
+        if any(file.startswith(("word/", "ppt/")) for file in names):
             raise _refused(name, "a text document; copy the table into a spreadsheet and save that")
-        tables = [one for one in files if not one.filename.startswith("__MACOSX") and "/." not in f"/{one.filename}"]
-        chosen = [one for one in tables if member in (None, one.filename, Path(one.filename).name)]
+        tables = [
+            file for file in files if not file.filename.startswith("__MACOSX") and "/." not in f"/{file.filename}"
+        ]
+        chosen = [file for file in tables if member in (None, file.filename, Path(file.filename).name)]
         if len(chosen) != 1:
-            listed = ", ".join(repr(one.filename) for one in tables[:10]) or "nothing"
+            listed = ", ".join(repr(file.filename) for file in tables[:10]) or "nothing"
             raise ConfigurationError(
                 f"{name!r} holds {listed}; choose one with --sheet NAME" if tables else f"{name!r} is an empty archive",
                 field=SHEET if member else FIELD,
@@ -149,16 +151,10 @@ def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Conte
                 inner = _bounded(packed, max(1, chosen[0].compress_size), name)
         except (zipfile.BadZipFile, OSError, EOFError, zlib.error, NotImplementedError) as exc:
             # zipfile raises NotImplementedError for an unknown compression method.
-            raise _refused(name, "damaged: its end is missing, or bytes were changed; copy it again") from exc
+            raise _refused(name, _DAMAGED) from exc
         except RuntimeError as exc:
             raise _refused(name, "protected by a password; unpack it first") from exc
     return _unpacked(inner, chosen[0].filename, None if depth else member, depth + 1)
-
-
-def _check_sizes(files: Iterable[zipfile.ZipInfo], packed: int, name: str) -> None:
-    total = sum(one.file_size for one in files)
-    if total > MAX_BYTES or total > max(_FREE, MAX_RATIO * packed):
-        raise _too_large(name)
 
 
 def _bounded(packed: IO[bytes] | gzip.GzipFile, size: int, name: str) -> bytes:
@@ -166,17 +162,15 @@ def _bounded(packed: IO[bytes] | gzip.GzipFile, size: int, name: str) -> bytes:
     parts, total = [], 0
     while part := packed.read(_BLOCK):
         total += len(part)
-        if total > MAX_BYTES or total > max(_FREE, MAX_RATIO * size):
-            raise _too_large(name)
+        _check_size(total, size, name)
         parts.append(part)
     return b"".join(parts)
 
 
-def _too_large(name: str) -> ConfigurationError:
-    return _refused(
-        name,
-        f"larger than 1 GiB once unpacked, or unpacks to more than {MAX_RATIO} times its size; take a part of its rows",
-    )
+def _check_size(unpacked: int, packed: int, name: str) -> None:
+    if unpacked > MAX_BYTES or unpacked > max(_FREE, MAX_RATIO * packed):
+        problem = f"larger than 1 GiB once unpacked, or unpacks to more than {MAX_RATIO} times its size"
+        raise _refused(name, f"{problem}; take a part of its rows")
 
 
 def _refused(path: str | Path, what: str) -> ConfigurationError:

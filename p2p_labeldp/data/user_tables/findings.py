@@ -87,8 +87,8 @@ class UnsettledTable(ConfigurationError):
 
     def __init__(self, findings: Iterable[Finding]) -> None:
         self.findings = tuple(findings)
-        self.questions = tuple(one for one in self.findings if one.open)
-        texts = [one.text for one in self.questions]
+        self.questions = tuple(finding for finding in self.findings if finding.open)
+        texts = [finding.text for finding in self.questions]
         if len(texts) == 1:
             super().__init__(texts[0], field=self.questions[0].field)
             return
@@ -99,13 +99,13 @@ class UnsettledTable(ConfigurationError):
     @property
     def answers(self) -> str:
         """Suggested options that answer the questions, quoted for a shell."""
-        return quoted(argument for one in self.questions for argument in one.answer)
+        return quoted(argument for finding in self.questions for argument in finding.answer)
 
 
 def short(text: str, length: int) -> str:
     """Shortens a text to ``length`` characters. Line breaks and other unprintable characters become spaces."""
-    seen = "".join(c if c.isprintable() else " " for c in text)
-    return seen if len(seen) <= length else f"{seen[: length - 3]}..."
+    printable = "".join(c if c.isprintable() else " " for c in text)
+    return printable if len(printable) <= length else f"{printable[: length - 3]}..."
 
 
 def quoted(arguments: Iterable[str]) -> str:

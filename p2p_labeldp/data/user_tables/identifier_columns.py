@@ -44,16 +44,16 @@ def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int) -> b
         rows: Number of rows in the table.
     """
     values = np.unique(values)
-    different = len(values)
+    distinct = len(values)
     whole = _whole(values)
-    counted = whole and different == rows and np.ptp(values) == rows - 1
-    if different < FEW:
-        return bool(counted)
+    consecutive = whole and distinct == rows and np.ptp(values) == rows - 1
+    if distinct < FEW:
+        return bool(consecutive)
     normalised = words(name)
-    if counted or _ROW.match(normalised) or (whole and _PERSON.search(normalised)):
+    if consecutive or _ROW.match(normalised) or (whole and _PERSON.search(normalised)):
         return True
     # a count such as ``lymph_nodes_num`` has small, repeated values; an id such as ``study_num`` has not
-    return bool(whole and _NUMBERED.search(normalised) and (2 * different > rows or values[0] >= rows))
+    return bool(whole and _NUMBERED.search(normalised) and (2 * distinct > rows or values[0] >= rows))
 
 
 def may_be_identifier(values: npt.NDArray[np.float64]) -> bool:

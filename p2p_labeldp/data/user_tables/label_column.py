@@ -98,20 +98,16 @@ def examine(
     questions = _Questions(name, cells, meant, place, replacements)
     findings = []
     if missing:
-        rows = (
-            f"1 row without a label in {name!r} takes"
-            if missing == 1
-            else f"{missing} rows without a label in {name!r} take"
-        )
-        findings.append(Finding(text=f"{rows} no part", column=name))
+        subject, verb = ("1 row", "takes") if missing == 1 else (f"{missing} rows", "take")
+        findings.append(Finding(text=f"{subject} without a label in {name!r} {verb} no part", column=name))
     if classes is None:
         space, more = _read(counts, questions)
+        findings += more
     else:
-        space, more = _given(classes), []
-    findings += more
+        space = _given(classes)
     if space is None:
         return Labels(indices=np.full(len(cells), -1), space=None, missing=missing, findings=findings)
-    index = {_normalised(one): i for i, one in enumerate(space.classes)}
+    index = {_normalised(label): i for i, label in enumerate(space.classes)}
     unknown = sorted(text for text in counts if _normalised(text) not in index)
     if unknown:
         findings.append(questions.unknown(unknown, space.classes))
@@ -177,7 +173,7 @@ class _Questions:
 def _given(classes: tuple[str, ...]) -> LabelSpace:
     with renaming_field({"label space": CLASSES}):
         space = LabelSpace(classes=classes)
-    if len({_normalised(one) for one in classes}) < len(classes):
+    if len({_normalised(label) for label in classes}) < len(classes):
         raise ConfigurationError("two classes differ only in case or spaces; name each once", field=CLASSES)
     return space
 
@@ -186,7 +182,7 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     """Derives the classes from the labels. Returns the classes (None if ambiguous), and notes and questions."""
     name, rows = questions.name, sum(counts.values())
     numeric = all(_number(text) is not None for text in counts)
-    same, unsure = ({}, []) if numeric else merged(counts)
+    same, ambiguous = ({}, []) if numeric else merged(counts)
     classes = _ordered(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
     if len(classes) == 1:
         raise ConfigurationError(
@@ -199,7 +195,7 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
             field=FIELD,
         )
     words = abbreviated(classes)
-    findings = [questions.one_or_two(text, other) for text, other in unsure if text not in words]
+    findings = [questions.one_or_two(text, other) for text, other in ambiguous if text not in words]
     findings += [
         Finding(text=f"label {text!r} is read as {meant!r}", column=name, reads_labels=True, field=FIELD)
         for text, meant in same.items()
@@ -210,12 +206,12 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     by_class: Counter[str] = Counter()
     for text in sorted(counts):
         by_class[same.get(text, text)] += counts[text]
-    odd = {} if numeric else {**dict(mistyped(by_class)), **words}
+    typos = {} if numeric else {**dict(mistyped(by_class)), **words}
     findings += [
-        questions.mistyped(text, meant, by_class[text]) for text, meant in odd.items() if not questions.settled(text)
+        questions.mistyped(text, meant, by_class[text]) for text, meant in typos.items() if not questions.settled(text)
     ]
-    if len(classes) - len(odd) > 2:
-        findings += [questions.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in odd]
+    if len(classes) - len(typos) > 2:
+        findings += [questions.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in typos]
     if any(finding.open for finding in findings):
         return None, findings
     public = (

@@ -31,7 +31,7 @@ def number_column(column: Column) -> Decision | None:
     reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_replacements(column))
     values = reading.values(column.cells)
     unusual = _unusual(column, values)
-    if column.choice.kind != "number" and not _measures(column, unusual):
+    if column.choice.kind != "number" and not _is_numeric(column, unusual):
         return None
     words = [code for code, form in unusual.items() if form is None]
     if words:
@@ -50,15 +50,15 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, findings: li
     """Converts a numeric column to a feature, or leaves it out if it is an identifier."""
     name = column.name
     known = ~np.isnan(values)
-    different = values[known]
+    distinct = values[known]
     absent = int(column.counts[~known].sum()) - column.missing  # words that mean a missing value
-    if not len(different):
+    if not len(distinct):
         return column.left_out("it is empty")
     rows = len(column.cells)
     if not column.keep:
-        if is_identifier(name, different, rows=rows):
+        if is_identifier(name, distinct, rows=rows):
             return column.left_out("an identifier", hint=f" ({quoted(['--keep', name])} if it is none)")
-        if len(different) == rows - column.missing and may_be_identifier(different):
+        if len(distinct) == rows - column.missing and may_be_identifier(distinct):
             findings.append(
                 column.note(
                     f"{name!r} has another whole number in every row, as an identifier has: features are public;"
@@ -70,12 +70,12 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, findings: li
         findings.append(
             column.note(f"{name!r}: {gaps} gap{'s' if gaps > 1 else ''} filled with the median, and marked in a column")
         )
-    findings += [*_missing_codes(column, values), *_dates(column, different)]
+    findings += [*_missing_codes(column, values), *_dates(column, distinct)]
     by_row = values[column.cells.codes]
     reading = msgspec.structs.replace(
         reading, median=float(np.median(by_row[~np.isnan(by_row)] if gaps else by_row)), marked=gaps > 0
     )
-    extremes = float(different.min()), float(different.max())
+    extremes = float(distinct.min()), float(distinct.max())
     return Decision(
         summary=column.summary("number", extremes=extremes, missing=absent),
         reading=reading,
@@ -112,7 +112,7 @@ def _unusual(column: Column, values: Floats) -> dict[int, Number | None]:
     return found
 
 
-def _measures(column: Column, unusual: dict[int, Number | None]) -> bool:
+def _is_numeric(column: Column, unusual: dict[int, Number | None]) -> bool:
     """Whether a column holds numbers: at least half of its rows have plain ones, or all have a unit or currency."""
     rows = len(column.cells) - column.missing
     odd = int(column.counts[list(unusual)].sum()) if unusual else 0

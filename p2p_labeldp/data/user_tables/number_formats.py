@@ -120,10 +120,10 @@ def signs(texts: Iterable[str]) -> Signs:
     for text in texts:
         if "," in text:
             if seen.comma is None or (seen.either_comma is None and text[-4:-3] == ","):
-                _look(text, seen)
+                _add_evidence(text, seen)
         elif "." in text:
             if seen.point is None or (seen.either_point is None and text[-4:-3] == "."):
-                _look(text, seen)
+                _add_evidence(text, seen)
         elif seen.ungrouped is None or seen.small is None:
             if len(text) <= 3:
                 seen.small = seen.small or text
@@ -132,7 +132,7 @@ def signs(texts: Iterable[str]) -> Signs:
     return seen
 
 
-def _look(text: str, seen: Signs) -> None:
+def _add_evidence(text: str, seen: Signs) -> None:
     if _EITHER.fullmatch(text):
         digits, exponent = text, None
     else:

@@ -39,24 +39,24 @@ def real_rows(
         if repeated.any():
             same = [" ".join(text.split()) == name for text in column.texts] if name else [True] * len(column.texts)
             repeated &= np.array(same, dtype=np.bool_)[column.codes]
-    kept, notes = filled > 0, []
-    if (written & ~kept).any():
-        notes.append(f"line {_places(lines[written & ~kept])} is left out: all its values are missing")
-    repeated &= kept
+    is_data, notes = filled > 0, []
+    if (written & ~is_data).any():
+        notes.append(f"line {_places(lines[written & ~is_data])} is left out: all its values are missing")
+    repeated &= is_data
     if repeated.any():
         notes.append(f"the header is repeated in line {_places(lines[repeated])}, which is left out")
-        kept &= ~repeated
+        is_data &= ~repeated
     if remarks := _remarks(columns, filled):  # their texts are not quoted, because they can name a person
         notes.append(f"line {_places(lines[remarks])} is left out: it has one text only, like a heading or footnote")
-        kept[remarks] = False
-    for row in np.flatnonzero(kept)[:2].tolist():
+        is_data[remarks] = False
+    for row in np.flatnonzero(is_data)[:2].tolist():
         text = _second_header(columns, row)
         if text is None:
             break
         notes.append(f"line {lines[row]} is left out: {text[:40]!r} belongs to a second header or to units")
-        kept[row] = False
-    totals = {row: columns[0][row] for row in _summaries(columns) if kept[row]}
-    for row in np.flatnonzero(kept)[::-1][:_LAST].tolist():
+        is_data[row] = False
+    totals = {row: columns[0][row] for row in _summaries(columns) if is_data[row]}
+    for row in np.flatnonzero(is_data)[::-1][:_LAST].tolist():
         text = totals.get(row) or _total(columns, row)
         if text is None:
             break
@@ -66,8 +66,8 @@ def real_rows(
             f"line {_places(lines[rows])} is left out: {totals[rows[0]][:40]!r} shows that it is a row of totals or"
             " averages"
         )
-        kept[rows] = False
-    return kept, notes
+        is_data[rows] = False
+    return is_data, notes
 
 
 def _places(lines: npt.NDArray[np.int64]) -> str:

@@ -84,14 +84,14 @@ def _regular(
     records: Sequence[Record], ends: npt.NDArray[np.int64], width: int, ragged: list[tuple[int, Record]]
 ) -> Part:
     """Returns the records with ``width`` fields. Empty fields at the end of a record do not count."""
-    kept: list[Record] = []
+    regular: list[Record] = []
     places: list[int] = []
     for place, record in enumerate(records):
         if len(record) > width and not any(str(cell).strip() for cell in record[width:]):
             record = record[:width]
         if len(record) == width:
-            kept.append(record)
+            regular.append(record)
             places.append(place)
         elif any(str(cell).strip() for cell in record):
             ragged.append((int(ends[place]), record))
-    return kept, ends[places]
+    return regular, ends[places]

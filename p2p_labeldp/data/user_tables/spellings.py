@@ -38,8 +38,6 @@ def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, s
     same: dict[str, str] = {}
     unsure: list[tuple[str, str]] = []
     for alike in groups.values():
-        if len(alike) < 2:
-            continue
         first, *others = sorted(alike, key=lambda text: (-counts[text], text))
         for other in others:
             if len(set(first.casefold())) == 1 and unicodedata.normalize("NFKC", other).rstrip(".") != first:

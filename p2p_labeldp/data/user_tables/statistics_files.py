@@ -60,7 +60,9 @@ def _encoded(column: Any) -> Cells:
         whole = whole.dictionary_encode()
     values = [*whole.dictionary.to_pylist(), None]
     codes = whole.indices.fill_null(len(values) - 1).to_numpy(zero_copy_only=False)
-    return _cells(values, codes.astype(np.int32))
+    encoder = Encoder()
+    encoder.add(values)
+    return encoder.cells().rows(codes.astype(np.int32))
 
 
 def _of_statistics(content: Content) -> list[tuple[str, Cells]]:
@@ -86,13 +88,6 @@ def _of_statistics(content: Content) -> list[tuple[str, Cells]]:
         encoder.add([labels.get(cell, cell) for cell in cells] if labels else cells)
         found.append((name, encoder.cells()))
     return found
-
-
-def _cells(values: list[Any], codes: Any) -> Cells:
-    """Builds a column from its distinct values and each row's index into them."""
-    encoder = Encoder()
-    encoder.add(values)
-    return encoder.cells().rows(codes)
 
 
 def _missing(extra: str, what: str) -> ConfigurationError:

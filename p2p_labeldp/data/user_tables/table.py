@@ -151,10 +151,10 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
         notes = [Finding(text=note) for note in rows.notes]
         return Look(rows=rows, label=None, columns=tuple(found.summaries), findings=(*notes, *found.findings))
     label = check_column(label, rows, label_column.FIELD)
-    return _looked(rows, rows.column(label), label=label, choices=choices)
+    return _examine(rows, rows.column(label), label=label, choices=choices)
 
 
-def _looked(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
+def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
     """Reads the labels and the features, and combines their notes and questions."""
     options = column_choices(choices.read, rows).get(label, ColumnChoice())
     about_labels = label_column.examine(cells, name=label, classes=choices.classes, choice=options, place=rows.place)
@@ -174,7 +174,7 @@ def _looked(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )
-    columns = {one.name: one for one in (*found.summaries, summary)}
+    columns = {column.name: column for column in (*found.summaries, summary)}
     result = Look(
         rows=rows,
         label=label,
@@ -219,7 +219,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         )
     try:
         if names is not None:
-            found = _looked(
+            found = _examine(
                 rows_of(features), Cells.of(cells), label="y", choices=Choices(classes=classes, decimal=".")
             )
             if found.table is None:

@@ -61,17 +61,12 @@ def header_of(records: Sequence[tuple[int, Record]], width: int, label: str | No
         label: A column that the header is known to have.
     """
     cells = [[" ".join(_text(cell).split()) for cell in record] for _, record in records]
-    wanted = None if label is None else folded(label)
-    place = next(
-        (
-            i
-            for i, names in enumerate(cells[:MOST_ABOVE])
-            if wanted is not None and len(names) > 1 and wanted in map(folded, names)
-        ),
-        None,
-    )
+    candidates = list(enumerate(cells[:MOST_ABOVE]))
+    place = None
+    if label is not None:
+        place = next((i for i, names in candidates if len(names) > 1 and folded(label) in map(folded, names)), None)
     if place is None:
-        place = next((i for i, names in enumerate(cells[:MOST_ABOVE]) if _can_be_header(names, width, first=i == 0)), 0)
+        place = next((i for i, names in candidates if _can_be_header(names, width, first=i == 0)), 0)
     names = cells[place]
     if names and all(number(name, "") for name in names if name):
         raise ConfigurationError(
@@ -155,10 +150,9 @@ def _footers(found: Records, width: int, separator: str) -> list[str]:
     if wrong:
         line, record = wrong[0]
         more = f" ({len(wrong) - 1} other lines are alike)" if len(wrong) > 1 else ""
-        field_of = f"put quotes around a field that holds a {separator}, or mend the line"
         raise ConfigurationError(
             f"line {line} has {len(record)} field{'s' if len(record) > 1 else ''} and the header {width}{more};"
-            f" {field_of}",
+            f" put quotes around a field that holds a {separator}, or mend the line",
             field=FIELD,
         )
     line, record = found.ragged[0]

@@ -60,21 +60,21 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: str | None) -> tuple
         if name not in names:
             raise ConfigurationError(f"{name!r} given; the sheets are {', '.join(names[:12])}", field=SHEET)
         return book.get_sheet_by_name(name), []
-    sheets = [book.get_sheet_by_name(one) for one in names]
-    tables = [one for one in sheets if one.height > 1 and one.width > 1]
+    sheets = [book.get_sheet_by_name(sheet) for sheet in names]
+    tables = [sheet for sheet in sheets if sheet.height > 1 and sheet.width > 1]
     if label is not None and len(tables) > 1:
-        tables = [one for one in tables if _has(one, label)] or tables
+        tables = [sheet for sheet in tables if _has_column(sheet, label)] or tables
     if not tables:
         raise ConfigurationError("the workbook has no sheet with a table; a header and rows are needed", field=FIELD)
     if len(tables) > 1:
-        listed = ", ".join(repr(one.name) for one in tables[:12])
+        listed = ", ".join(repr(sheet.name) for sheet in tables[:12])
         raise ConfigurationError(
             f"{len(tables)} sheets hold tables: {listed}; choose one with --sheet NAME", field=SHEET
         )
     return tables[0], [f"sheet {tables[0].name!r} is read; {len(names)} are there"] if len(names) > 1 else []
 
 
-def _has(sheet: CalamineSheet, label: str) -> bool:
+def _has_column(sheet: CalamineSheet, label: str) -> bool:
     first = islice(sheet.iter_rows(), SAMPLE)
     return any(isinstance(cell, str) and folded(cell) == folded(label) for row in first for cell in row)
 

@@ -82,10 +82,10 @@ class _Server(web.Server):
 
     def connection_made(self, handler: web.RequestHandler, transport: asyncio.Transport) -> None:
         super().connection_made(handler, transport)
-        others = [one for one in self.connections if one is not handler and one not in self._watching.values()]
-        for one in others[: max(len(self.connections) - MAX_CONNECTIONS, 0)]:
-            if one.transport is not None:
-                one.transport.abort()
+        others = [other for other in self.connections if other is not handler and other not in self._watching.values()]
+        for other in others[: max(len(self.connections) - MAX_CONNECTIONS, 0)]:
+            if other.transport is not None:
+                other.transport.abort()
 
 
 class Dashboard:
@@ -172,7 +172,7 @@ class Dashboard:
         except OSError as error:
             started.set_exception(error)
             return
-        looking = loop.create_task(self._keep_looking())
+        looking = loop.create_task(self._sample_resources())
         started.set_result(int(listener.sockets[0].getsockname()[1]))
         await self._stop.wait()
         looking.cancel()
@@ -185,7 +185,7 @@ class Dashboard:
 
     # -- resources -------------------------------------------------------------------------------------------------
 
-    async def _keep_looking(self) -> None:
+    async def _sample_resources(self) -> None:
         """Samples CPU and memory use while there are viewers. The more a sample costs, the longer the next pause."""
         while True:
             took = await asyncio.to_thread(self._look) if self._viewers else 0.0
@@ -264,12 +264,10 @@ class Dashboard:
     def _event(self, seen: int) -> tuple[int, bytes]:
         with self._lock:
             changes = self._board.since(seen, time.monotonic())
-            data = msgspec.json.encode(changes) if changes.cells else b""
-        return changes.version, data and b"id: %s.%d\nevent: state\ndata: %s\n\n" % (
-            self._token.encode(),
-            changes.version,
-            data,
-        )
+            if not changes.cells:
+                return changes.version, b""
+            data = msgspec.json.encode(changes)
+        return changes.version, f"id: {self._token}.{changes.version}\nevent: state\ndata: ".encode() + data + b"\n\n"
 
 
 @contextmanager

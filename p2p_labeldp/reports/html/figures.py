@@ -110,8 +110,8 @@ def measured(bands: Sequence[Band], *, key: str) -> str:
     """Plots measured lower bounds and exact values of epsilon against cluster size."""
     description = (
         "Epsilon that the best test reached in many repeated rounds, and its exact maximum. A measured value is a"
+        " lower bound, not a guarantee. A measured value above the exact one would show an error."
     )
-    description += " lower bound, not a guarantee. A measured value above the exact one would show an error."
     above = [band for band in bands if band.measured > band.exact]
     description += f" {len(above)} of {len(bands)} are above." if above else " None is above."
     series = [

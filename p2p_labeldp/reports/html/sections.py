@@ -71,10 +71,10 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
     level = 3 if headed else 2
     blocks = [
         ("Warnings", _warnings(run)),
-        ("The run", _what(run)),
+        ("The run", _overview(run)),
         ("Who can learn what", _views(run)),
         ("Accuracy of the model", _accuracy(run, key)),
-        ("How the round went", _course(run, key)),
+        ("How the round went", _round_history(run, key)),
         ("Clusters", _clusters(run, key)),
         ("The guarantee as curves", _guarantee(run, key)),
         ("Measured and exact epsilon", _measured(bands, key)),
@@ -89,11 +89,11 @@ def _warnings(run: SavedRun) -> str:
     found = result_warnings.due(run.result)
     if not found:
         return "<p>This page checks several conditions. None of them requires a warning.</p>"
-    items = "".join(f'<li class="warning" data-code="{one.code}">{escape(one.text)}</li>' for one in found)
+    items = "".join(f'<li class="warning" data-code="{warning.code}">{escape(warning.text)}</li>' for warning in found)
     return f'<ul class="warnings">{items}</ul>'
 
 
-def _what(run: SavedRun) -> str:
+def _overview(run: SavedRun) -> str:
     result = run.result
     rows = [
         ("Data", run.data),
@@ -153,15 +153,14 @@ def _method(view: ViewResult, mechanism: str) -> str:
     return f"{explanations.who(view.view, mechanism)[0]}: {view.method}"
 
 
-def _course(run: SavedRun, key: str) -> str:
+def _round_history(run: SavedRun, key: str) -> str:
     result, happened = run.result, run.happened
     if happened.phases:
         timeline = figures.timeline(happened.phases, key=key, simulated=result.bytes is None)
     else:
         timeline = "<p>There is no timeline, because this engine has no times.</p>"
     outcomes = [(name, OUTCOMES.get(name, ""), f"{count:,}") for name, count in result.outcomes.items()]
-    parts = [timeline]
-    parts.append(markup.table(("Outcome", "Participants who", "Number"), outcomes, caption="Outcomes"))
+    parts = [timeline, markup.table(("Outcome", "Participants who", "Number"), outcomes, caption="Outcomes")]
     if happened.reasons:
         reasons = [(reason.replace("_", " "), f"{count:,}") for reason, count in sorted(happened.reasons.items())]
         parts.append(markup.table(("Reason", "Number"), reasons, caption="Why participants did not report"))

@@ -97,25 +97,25 @@ def curves(
     def seen(x: float, y: float) -> bool:
         return math.isfinite(x) and math.isfinite(y) and (x > 0 or not x_log) and (y > 0 or not y_log)
 
-    drawn = [(one, [(x, y) for x, y in one.points if seen(x, y)]) for one in series]
+    drawn = [(curve, [(x, y) for x, y in curve.points if seen(x, y)]) for curve in series]
     xs = [x for _, points in drawn for x, _ in points] or [1.0]
     ys = [y for _, points in drawn for _, y in points] or [1.0]
     x_axis = _Axis(min(xs) if x_log else 0.0, max(xs), LEFT, WIDTH - RIGHT, x_log)
     y_axis = _Axis(min(ys) if y_log else 0.0, max(ys) if y_log else ROOM * max(ys), HEIGHT - BOTTOM, TOP, y_log)
-    parts = [*_rules(y_axis)]
+    parts = [*_grid_lines(y_axis)]
     for value, text in x_axis.ticks():
         x = x_axis.place(value)
         parts.append(f'<line class="grid" x1="{x:.1f}" x2="{x:.1f}" y1="{TOP}" y2="{HEIGHT - BOTTOM}"/>')
         parts.append(f'<text x="{x:.1f}" y="{HEIGHT - BOTTOM + 16}" text-anchor="middle">{text}</text>')
     parts += _names(x_label, y_label, below=8)
-    at = float(LEFT)
-    for one, points in drawn:
+    legend_x = float(LEFT)
+    for curve, points in drawn:
         placed = [(x_axis.place(x), y_axis.place(y)) for x, y in points]
-        parts.append(_line(one.style, placed) if one.line else "".join(_mark(one.style, x, y) for x, y in placed))
-        sample = [(at, 14.0), (at + 22, 14.0)]
-        parts.append(_line(one.style, sample) if one.line else _mark(one.style, at + 11, 14.0))
-        parts.append(f'<text x="{at + 28:.0f}" y="18">{escape(one.name)}</text>')
-        at += 46 + 6.6 * len(one.name)
+        parts.append(_line(curve.style, placed) if curve.line else "".join(_mark(curve.style, x, y) for x, y in placed))
+        sample = [(legend_x, 14.0), (legend_x + 22, 14.0)]
+        parts.append(_line(curve.style, sample) if curve.line else _mark(curve.style, legend_x + 11, 14.0))
+        parts.append(f'<text x="{legend_x + 28:.0f}" y="18">{escape(curve.name)}</text>')
+        legend_x += 46 + 6.6 * len(curve.name)
     return Drawing(parts=parts, height=HEIGHT)
 
 
@@ -158,7 +158,7 @@ def columns(values: Sequence[int], *, x_label: str, y_label: str) -> Drawing:
     y_axis = _Axis(0.0, max(values), HEIGHT - BOTTOM, TOP, False)
     step = (WIDTH - LEFT - RIGHT) / len(values)
     gap = min(step * 0.2, 6.0)
-    parts = [*_rules(y_axis)]
+    parts = [*_grid_lines(y_axis)]
     for number, size in enumerate(values):
         x, y = LEFT + number * step + gap / 2, y_axis.place(size)
         width, tall = step - gap, HEIGHT - BOTTOM - y
@@ -214,7 +214,7 @@ def _mark(style: str, x: float, y: float) -> str:
     return f'<circle class="mark {style}" cx="{x:.1f}" cy="{y:.1f}" r="4.5"/>'
 
 
-def _rules(axis: _Axis) -> Iterator[str]:
+def _grid_lines(axis: _Axis) -> Iterator[str]:
     """Draws the grid lines and values of a vertical axis."""
     for value, text in axis.ticks():
         y = axis.place(value)

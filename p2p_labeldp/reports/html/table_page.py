@@ -61,8 +61,5 @@ def _remarks(title: str, findings: list[Finding], kind: str) -> str:
     if not findings:
         return ""
     items = "".join(f'<li class="{kind}">{escape(finding.text)}</li>' for finding in findings[:MOST])
-    return (
-        f'<h2>{escape(title)}</h2><ul class="{kind}s">{items}</ul>'
-        if kind
-        else f"<h2>{escape(title)}</h2><ul>{items}</ul>"
-    )
+    attribute = f' class="{kind}s"' if kind else ""
+    return f"<h2>{escape(title)}</h2><ul{attribute}>{items}</ul>"

@@ -81,9 +81,9 @@ def _verdict(verdict: Verdict) -> Text:
     """Formats whether the model is useful, with its correct predictions per class and the majority baseline's."""
     always = f"always {verdict.commonest}"
     rows = [("held-out rows", "found", always)]
-    for one in verdict.classes:
-        baseline = one.rows if one.label == verdict.commonest else 0
-        rows.append((one.label, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"))
+    for counts in verdict.classes:
+        baseline = counts.rows if counts.label == verdict.commonest else 0
+        rows.append((counts.label, f"{counts.found} of {counts.rows}", f"{baseline} of {counts.rows}"))
     width = max(len(name) for name, *_ in rows)
     lines = [f"{name:<{width}}  {found:>16}  {other:>16}" for name, found, other in rows]
     low, high = verdict.interval

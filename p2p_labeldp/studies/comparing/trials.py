@@ -18,7 +18,6 @@ from p2p_labeldp.config import Config, Mechanism
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import Prepared, run_round, training
-from p2p_labeldp.experiment.run_round import RoundResult
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.reports import explanations
@@ -78,7 +77,7 @@ def compare(
     tallies: dict[Method, _Tally] = defaultdict(_Tally)
     sizes: set[int] = set()
     for number in range(trials):
-        one = experiment.prepare(
+        trial = experiment.prepare(
             config,
             engine="population",
             seed=None if seed is None else seed + number,
@@ -87,22 +86,22 @@ def compare(
             data_directory=data_directory,
         )
         on_trial(number + 1)
-        sizes.update(one.sizes.tolist())
-        _run_all(one, epsilon, tallies)
-    delta = methods.central_delta(tallies[methods.RESAMPLING].delta, len(one.split.train_labels))
-    chosen = methods.trainer(epsilon=epsilon, delta=delta)
-    spent = methods.trainers_epsilon(chosen, delta)
+        sizes.update(trial.sizes.tolist())
+        _run_all(trial, epsilon, tallies)
+    delta = methods.central_delta(tallies[methods.RESAMPLING].delta, len(trial.split.train_labels))
+    trainer = methods.trainer(epsilon=epsilon, delta=delta)
+    spent = methods.trainers_epsilon(trainer, delta)
     for number in range(trials):  # read again, since the data of all trials may not fit into memory at once
         split = experiment.split_of(config, seed=public + number, table=table, data_directory=data_directory)
-        accuracy = methods.measured(chosen, split, _trainer_rng(None if seed is None else seed + number))
+        accuracy = methods.measured(trainer, split, _trainer_rng(None if seed is None else seed + number))
         tallies[methods.DP_SGD].add(accuracy, spent, delta, math.inf)
-    trained_on, held_out = len(one.split.train_labels), len(one.split.test_labels)
+    trained_on, held_out = len(trial.split.train_labels), len(trial.split.test_labels)
     return Comparison(
         rows=tuple(_row(method, tallies[method], held_out, trained_on) for method in methods.ORDER),
         epsilon=epsilon,
         trained_on=trained_on,
         held_out=held_out,
-        classes=one.split.label_space.classes,
+        classes=trial.split.label_space.classes,
         cluster_sizes=(min(sizes), max(sizes)),
         trials=trials,
         seed=seed,
@@ -132,16 +131,17 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
     return config.mechanism.target_epsilon
 
 
-def _run_all(one: Prepared, epsilon: float, tallies: Mapping[Method, _Tally]) -> None:
+def _run_all(trial: Prepared, epsilon: float, tallies: Mapping[Method, _Tally]) -> None:
     """Runs one trial of all mechanisms except DP-SGD, whose delta depends on the clusters of all trials."""
-    result = _run(one)
-    guarantees = round_guarantees.of_clusters(result.rosters, one.config, len(one.split.label_space))
-    tallies[methods.RESAMPLING].add(_accuracy(one, result.noisy), *_worst(guarantees))
-    for method, mechanism in _central_mechanisms(one, epsilon):
-        released = dataclasses.replace(one, mechanism=mechanism)
-        guarantees = central_mechanisms.of_clusters(mechanism, one.sizes.tolist())
-        tallies[method].add(_accuracy(released, _run(released).noisy), *_worst(guarantees))
-    for method, accuracy in zip((methods.NONE, methods.MAJORITY), training.yardsticks(one), strict=True):
+    result = run_round.play(trial, run_round.Silence())
+    guarantees = round_guarantees.of_clusters(result.rosters, trial.config, len(trial.split.label_space))
+    tallies[methods.RESAMPLING].add(_accuracy(trial, result.noisy), *_worst(guarantees))
+    for method, mechanism in _central_mechanisms(trial, epsilon):
+        released = dataclasses.replace(trial, mechanism=mechanism)
+        guarantees = central_mechanisms.of_clusters(mechanism, trial.sizes.tolist())
+        result = run_round.play(released, run_round.Silence())
+        tallies[method].add(_accuracy(released, result.noisy), *_worst(guarantees))
+    for method, accuracy in zip((methods.NONE, methods.MAJORITY), training.yardsticks(trial), strict=True):
         tallies[method].add(accuracy, math.inf, 0.0, math.inf)
 
 
@@ -154,10 +154,6 @@ def _accuracy(prepared: Prepared, noisy: Noisy) -> float:
             field="policy.minimum_size",
         )
     return training.measured(prepared, model)
-
-
-def _run(prepared: Prepared) -> RoundResult:
-    return run_round.play(prepared, run_round.Silence())
 
 
 def _worst(guarantees: Sequence[ClusterResult]) -> tuple[float, float, float]:

@@ -177,7 +177,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
     flip, delta = claimed_flip(question, question.check_size(size)), roster_delta(size)
     with_colluder = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
     audited = audited_at(size=size, flip=flip, question=question, playing=playing)
-    private, non_private, typical = _accuracy(question, size, flip)
+    private, non_private, median_size = _accuracy(question, size, flip)
     engine, peers, mechanism = question.measured
     return Row(
         cluster_size=size,
@@ -201,7 +201,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
         least_p_value=min(audited.conformance.p_values.values()),
         accuracy=private,
         accuracy_non_private=non_private,
-        accuracy_cluster_size=typical,
+        accuracy_cluster_size=median_size,
         config_hash=config_hash(question.config),
         seed=question.seed,
         version=p2p_labeldp.__version__,

@@ -38,14 +38,14 @@ def load(reference: str, *, flip_probability: float | None = None) -> Mechanism:
     if not (separator and place and name):
         raise ConfigurationError(f"{reference!r} given; module:object or file.py:object is needed", field=FIELD)
     module = _imported(place)
-    found = getattr(module, name, None)
-    if found is None:
+    mechanism = getattr(module, name, None)
+    if mechanism is None:
         raise ConfigurationError(f"{place} has no {name}", field=FIELD)
-    if isinstance(found, type) or not hasattr(found, "sample"):
-        found = _made(found, name, flip_probability)
-    if not isinstance(found, Mechanism):
+    if isinstance(mechanism, type) or not hasattr(mechanism, "sample"):
+        mechanism = _made(mechanism, name, flip_probability)
+    if not isinstance(mechanism, Mechanism):
         raise ConfigurationError(f"{name} is not a mechanism: it needs classes and sample(labels, rng)", field=FIELD)
-    return found
+    return mechanism
 
 
 def load_flipping(reference: str, *, flip_probability: float | None = None) -> Mechanism:
@@ -54,14 +54,14 @@ def load_flipping(reference: str, *, flip_probability: float | None = None) -> M
     Raises:
         ConfigurationError: It cannot be loaded, or is another kind of mechanism.
     """
-    found = load(reference, flip_probability=flip_probability)
-    if not flips(found):
+    mechanism = load(reference, flip_probability=flip_probability)
+    if not flips(mechanism):
         raise ConfigurationError(
             f"{reference} cannot be measured as resampling, which needs a flip_probability and {CLASSES} classes;"
             " use the audit command",
             field=FIELD,
         )
-    return found
+    return mechanism
 
 
 def flips(mechanism: Mechanism) -> bool:
