@@ -2,8 +2,8 @@
 
 The set contains at most one record per signer, and only verified ones. A record with a higher sequence number replaces
 an older one. If a signer signs different records with the same sequence number, it is excluded: its records are
-removed, and later ones are refused. The set remembers the hashes (*names*) of replaced records, so the result does not
-depend on the order of arrival: merging is commutative, associative and idempotent.
+removed, and later ones are refused. The set remembers replaced records, so the result does not depend on the order of
+arrival: merging is commutative, associative and idempotent.
 
 To synchronise, a peer sends a digest with a salted id of three bytes for each record, and then only missing records are
 sent. If two records have the same salted id, one can stay missing in this exchange. Therefore each exchange has its own
@@ -172,10 +172,10 @@ class GossipSet(Generic[Content]):
         self._words = array("Q")  # ``word`` of each entry, in the same order
         self._by_signer: dict[bytes, Entry[Content]] = {}
         self._sorted: bytes | None = None  # all names; None after a change
-        self._older: dict[bytes, dict[int, bytes]] = {}  # signer -> sequence -> name of the replaced record
+        self._older: dict[bytes, dict[int, Entry[Content]]] = {}  # signer -> sequence -> replaced record
         self._excluded: set[bytes] = set()
         self._refused: set[bytes] = set()  # names of contradictory or older records, which are not requested again
-        self._contradicted: dict[bytes, bytes] = {}  # name of each of two contradictory records -> the other one
+        self._contradicted: dict[bytes, list[bytes]] = {}  # name of a record -> the proof that its holders lack
         self._capacity = capacity
 
     def __len__(self) -> int:
@@ -195,6 +195,10 @@ class GossipSet(Generic[Content]):
     def get(self, signer: bytes) -> Entry[Content] | None:
         """Returns the record of ``signer``, or None."""
         return self._by_signer.get(signer)
+
+    def counterpart(self, entry: Entry[Content]) -> Entry[Content] | None:
+        """Returns the signer's record with the sequence number of ``entry``, or otherwise its current record."""
+        return self._older.get(entry.signer, {}).get(entry.content.sequence) or self.get(entry.signer)
 
     def any_but(self, signer: bytes, rng: random.Random) -> Entry[Content] | None:
         """Draws a record uniformly from those of other signers. None if there is none."""
@@ -243,7 +247,7 @@ class GossipSet(Generic[Content]):
         """Removes the known record if ``entry`` is newer."""
         self._check_history(entry, known)
         older, newer = sorted((entry, known), key=lambda record: record.content.sequence)
-        self._older.setdefault(entry.signer, {})[older.content.sequence] = older.name
+        self._older.setdefault(entry.signer, {})[older.content.sequence] = older
         self._refuse(older.name)
         if newer is known:
             raise MalformedMessage("the record is older than the known one")
@@ -251,14 +255,15 @@ class GossipSet(Generic[Content]):
 
     def _check_history(self, entry: Entry[Content], known: Entry[Content]) -> None:
         """Excludes the signer if ``entry`` contradicts its earlier records, or if it has replaced too many records."""
-        names = {**self._older.get(entry.signer, {}), known.content.sequence: known.name}
-        equivocates = names.get(entry.content.sequence, entry.name) != entry.name
-        if not equivocates and (entry.content.sequence in names or len(names) <= MAX_OLDER):
+        history = {**self._older.get(entry.signer, {}), known.content.sequence: known}
+        earlier = history.get(entry.content.sequence, entry)
+        equivocates = earlier.name != entry.name
+        if not equivocates and (entry.content.sequence in history or len(history) <= MAX_OLDER):
             return
         self._refuse(entry.name)
         if equivocates and len(self._contradicted) < 2 * MAX_PROOFS:
-            self._contradicted[known.name] = entry.envelope
-            self._contradicted[entry.name] = known.envelope
+            for held in (known, earlier, entry):
+                self._contradicted[held.name] = [record.envelope for record in (earlier, entry) if record is not held]
         self.strike(entry.signer)
         raise AuthenticationFailed(
             "two different records with the same sequence number"
@@ -325,7 +330,8 @@ class GossipSet(Generic[Content]):
         If the other set has one of two contradictory records, it gets the second too, and so also excludes the signer.
         """
         theirs, ours = set(split_ids(have)), salted_ids(memoryview(self._words), salt)
-        lacking = [other for name, other in self._contradicted.items() if salted_id(name, salt) in theirs]
+        proofs = [proof for name, proof in self._contradicted.items() if salted_id(name, salt) in theirs]
+        lacking = [envelope for proof in proofs for envelope in proof]
         lacking += [self._entries[i].envelope for i, record_id in enumerate(ours) if record_id not in theirs]
         wanted = theirs.difference(ours)
         if wanted:

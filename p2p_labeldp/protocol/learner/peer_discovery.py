@@ -109,8 +109,8 @@ class PeerDiscovery:
         for contact in self._contacts.take(max(FIRST_CONTACTS_A_TICK, wanted)):
             self._pull(contact, None, now)
         for cluster in self._records:
-            if self._next_pull.get(cluster, 0.0) <= now:
-                self._pull(address_of(self._rng.choice(self._records.members(cluster))), cluster, now)
+            if self._next_pull.get(cluster, 0.0) <= now and (members := self._records.members(cluster)):
+                self._pull(address_of(self._rng.choice(members)), cluster, now)
                 pause = self._terms.gossip_period * min(1 << self._quiet.get(cluster, 0), SLOWEST_PULL)
                 self._next_pull[cluster] = now + pause
         self._plan_ahead()

@@ -58,7 +58,7 @@ class PeerRecords:
         """
         signer, cluster = entry.signer, entry.content.cluster
         named = self._cluster_named.get(signer, cluster)
-        known = self._clusters[named].get(signer) if named in self._clusters else None
+        known = self._clusters[named].counterpart(entry) if named in self._clusters else None
         try:
             if named != cluster:
                 self._clusters[named].strike(signer)

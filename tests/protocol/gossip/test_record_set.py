@@ -280,6 +280,13 @@ def test_a_set_with_one_of_two_contradictory_records_gets_the_other_one():
     assert found.missing_from(b"", 7)[0] == (entry(2).envelope,)
 
 
+def test_a_set_with_only_the_newest_record_gets_both_older_ones_that_contradict_each_other():
+    older, newest = [entry(1, 0, 0), entry(1, 0, 1)], entry(1, 5)
+    found, other = merged([newest, *older]), merged([newest])
+    assert set(found.missing_from(other.have(7), 7)[0]) == {record.envelope for record in older}
+    assert says(merged(older, into=other)) == {}
+
+
 def test_the_number_of_proofs_is_limited(monkeypatch):
     monkeypatch.setattr(record_set, "MAX_PROOFS", 3)
     found = merged([entry(s, 0, v) for s in range(9) for v in (0, 1)])

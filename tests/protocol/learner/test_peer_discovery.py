@@ -185,3 +185,19 @@ def test_peers_beyond_the_limit_on_proofs_are_excluded_too(monkeypatch):
     assert hand.machine.rosters[0].members == ids((4, 5, 6, 7))
     reply = hand.receive(GetRoster(OPENED.round_id, 0), keys(4).peer_id, 17.0)
     assert reply.proofs == (record(1), record(1, port=7001), record(2), record(2, port=7001))
+
+
+def test_the_proof_contains_a_contradicted_record_even_if_a_newer_one_replaced_it():
+    hand = rostered(record(3, sequence=9), record(3, port=7001))
+    reply = hand.receive(GetRoster(OPENED.round_id, 0), keys(1).peer_id, 17.0)
+    assert reply.proofs == (record(3), record(3, port=7001))
+
+
+def test_requests_continue_after_the_only_known_member_of_a_cluster_is_excluded():
+    hand = Hand(collector())
+    hand.start()
+    feed(hand, record(1), record(1, port=7001), record(2, cluster=1))
+    hand.run(8.0)
+    assert hand.sent(Digest)[-1].to == address(2)
+    hand.run(DEADLINES.join + 1.0)
+    assert 0 not in hand.machine.rosters
