@@ -17,6 +17,7 @@ from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.masked_feature_sums import squared_sensitivity
 from p2p_labeldp.reports.rounding import digits_up, places_up
@@ -251,7 +252,7 @@ def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | 
 
 def _spelling(value: object) -> str:
     """Normalises a label for comparison, so that 1 equals 1.0 and Yes equals yes."""
-    text = " ".join(str(value).split()).casefold()
+    text = folded(str(value))
     try:
         return f"{float(text):.15g}"
     except ValueError:

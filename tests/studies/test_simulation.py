@@ -135,3 +135,10 @@ def test_a_mechanism_is_audited_as_an_object():
 
     found = p2p_labeldp.audit(cluster_size=5, trials=1000, mechanism=Keeps())
     assert found.epsilon_lower > 1
+
+
+def test_the_score_accepts_the_spellings_that_training_merges():
+    features, positive = rows()
+    labels = np.where(positive, "yes", "no")
+    done = simulate(X=features, y=labels, epsilon=8.0, clusters=2, seed=1)
+    assert done.score(features, np.where(positive, "Yes", "no.")) == done.score(features, labels)

@@ -30,6 +30,7 @@ __all__ = ["FIELD", "MAX_BYTES", "SEPARATORS", "Rows", "parse", "read"]
 SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
 _PART = 500  # records that are parsed at once
 _MAX_CELL = 1 << 20
+_CONTENT = re.compile(r'[^\s,;|"]')  # spreadsheets save empty rows as separators and quotes
 
 
 def read(path: str | Path, *, encoding: str | None = None, separator: str | None = None) -> Rows:
@@ -59,11 +60,12 @@ def parse(data: bytes, *, encoding: str | None = None, separator: str | None = N
     skipped = 1 if declared else 0
     if declared:
         separator = separator or declared[1]
-    if not any(line.strip() for line in sample[skipped:]):
-        if any(line.strip() for line in islice(_lines(data, name), skipped, None)):
+        sample[0] = "\n"  # keeps the line numbers
+    if not any(map(_CONTENT.search, sample)):
+        if any(map(_CONTENT.search, islice(_lines(data, name), skipped, None))):
             raise ConfigurationError(f"the first {SAMPLE} lines are empty; remove them", field=FIELD)
         raise ConfigurationError("the file is empty; a header line and one row for each person are needed", field=FIELD)
-    chosen, header = _separator(sample[skipped:], separator, label)
+    chosen, header = _separator(sample, separator, label)
     check_size(data.count(b"\n") - header.line, len(header.names))  # fail before the slow parsing
     parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
     found = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"))
@@ -92,6 +94,8 @@ def _separator(sample: list[str], given: str | None, label: str | None) -> tuple
         except ConfigurationError as exc:
             errors.append(exc)
             continue
+        if not records:
+            continue
         width, count = Counter(len(record) for _, record in records).most_common(1)[0]
         if width < 2 and not given:
             continue
@@ -113,24 +117,25 @@ def _separator(sample: list[str], given: str | None, label: str | None) -> tuple
 def _sample_records(sample: list[str], separator: str) -> list[tuple[int, Record]]:
     """Parses the first lines of a file. Returns the non-empty records with their line numbers."""
     records: list[tuple[int, Record]] = []
+    lines = iter(sample)
     try:
-        for batch, ends in _parts(iter(sample), separator, 0):
-            for record, line in zip(batch, ends, strict=True):
-                if any(cell.strip() for cell in record):
-                    records.append((int(line), record))
+        for [record], [line] in _parts(lines, separator, 0, size=1):
+            if any(cell.strip() for cell in record):
+                records.append((int(line), record))
     except ConfigurationError:
-        if len(records) < SAMPLE // 2:  # otherwise the sample ends within a quoted field
+        cut_off = len(sample) > SAMPLE and next(lines, None) is None  # the sample can end within a quoted field
+        if not (cut_off and records):
             raise
     return records
 
 
-def _parts(lines: Iterator[str], separator: str, skipped: int) -> Iterator[Part]:
+def _parts(lines: Iterator[str], separator: str, skipped: int, *, size: int = _PART) -> Iterator[Part]:
     """Parses the lines in batches. Yields the records of each batch, and the line on which each record ends."""
     limit = csv.field_size_limit(_MAX_CELL)
     reader = csv.reader(lines, delimiter=separator, strict=True, skipinitialspace=True)
     line = 0
     try:
-        while records := list(islice(reader, _PART)):
+        while records := list(islice(reader, size)):
             ends = np.arange(line + 1, line + len(records) + 1, dtype=np.int64)
             if reader.line_num != line + len(records):  # a quoted field holds line breaks
                 ends = line + np.cumsum([1 + sum(map(_breaks, record)) for record in records])

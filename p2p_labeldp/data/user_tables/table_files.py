@@ -11,7 +11,7 @@ from p2p_labeldp.data.user_tables.rows import Rows
 
 ENDINGS = (
     *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
-    *(".parquet", ".feather", ".sav", ".zsav", ".por", ".dta", ".sas7bdat", ".xpt"),
+    *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
 )
 """File name suffixes of tables."""
 

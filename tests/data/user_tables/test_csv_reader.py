@@ -108,3 +108,23 @@ def test_files_that_cannot_be_opened_are_refused(tmp_path):
 
 def test_an_invalid_separator_is_refused(tmp_path):
     assert "data.separator: 'x' given" in refused(tmp_path, "axb\n1x2\n", separator="x")
+
+
+@pytest.mark.parametrize("lines", [2, 3, 7])
+def test_a_field_with_line_breaks_can_cross_the_end_of_the_sampled_lines(tmp_path, lines):
+    field = "\n".join("x" * lines)
+    rows = read(written(tmp_path, "a,b\n0,y\n" + f'1,"{field}"\n' * 150))
+    assert len(rows) == 151
+
+
+def test_an_unclosed_quote_in_a_long_file_is_refused(tmp_path):
+    assert "quotes" in refused(tmp_path, 'a,b\n1,x\n2,"y\n' + "1,x\n" * 300)
+
+
+def test_a_file_with_only_separators_is_empty(tmp_path):
+    assert "the file is empty" in refused(tmp_path, ",,\n,,\n")
+
+
+def test_the_header_below_a_declared_separator_is_not_taken_for_a_row(tmp_path):
+    rows = read(written(tmp_path, "sep=;\na;b\n1;2\n3;4\n"))
+    assert (rows.lines, rows.notes) == ([3, 4], [])
