@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 
-from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target
 from p2p_labeldp.errors import ConfigurationError
 
@@ -49,6 +48,8 @@ def gaussian_epsilon(*, cluster_size: int, flip_probability: float, delta: float
     For s members and flip probability f, the ratio of sensitivity to noise is mu = (1-2f)/sqrt(2 s f (1-f)), and
     delta(eps) = Phi(mu/2 - eps/mu) - e^eps Phi(-mu/2 - eps/mu) (Balle, Wang 2018).
     """
+    from p2p_labeldp.accounting.dp_sgd import gaussian  # imports SciPy, which is slow
+
     size = check_count(cluster_size, "cluster_size")
     f, target = check_flip(flip_probability), check_delta(delta)
     if f == 0.5:
@@ -56,17 +57,4 @@ def gaussian_epsilon(*, cluster_size: int, flip_probability: float, delta: float
     if f == 0 or target == 0:
         return math.inf
     mu = (1 - 2 * f) / math.sqrt(2 * size * f * (1 - f))
-    low, high = 0.0, 1.0
-    while _gaussian_delta(mu, high) > target:
-        high *= 2
-    if _gaussian_delta(mu, 0.0) <= target:
-        return 0.0
-    return smallest(lambda eps: _gaussian_delta(mu, eps) <= target, low, high, precision=1e-12)
-
-
-def _gaussian_delta(mu: float, epsilon: float) -> float:
-    return _phi(mu / 2 - epsilon / mu) - math.exp(epsilon) * _phi(-mu / 2 - epsilon / mu)
-
-
-def _phi(x: float) -> float:
-    return 0.5 * math.erfc(-x / math.sqrt(2))
+    return gaussian.epsilon(mu, target)

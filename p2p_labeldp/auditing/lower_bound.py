@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
+from decimal import ROUND_FLOOR, Context
 from typing import Any
 
 import numpy as np
@@ -94,8 +95,9 @@ class LowerBound:
     tally: Tally
 
     def __str__(self) -> str:
+        rounded_down = float(Context(prec=4, rounding=ROUND_FLOOR).create_decimal(str(self.epsilon_lower)))
         return (
-            f"measured: epsilon is at least {self.epsilon_lower:.4g} at delta {self.delta:.3g} "
+            f"measured: epsilon is at least {rounded_down:g} at delta {self.delta:.3g} "
             f"(confidence {self.confidence:.10g}; a lower bound, no guarantee)"
         )
 

@@ -74,6 +74,11 @@ def pure(epsilon: float, at: float) -> float:
     return max(0.0, (math.exp(epsilon) - math.exp(at)) / (1 + math.exp(epsilon))) if epsilon < 700 else 1.0
 
 
+def _implied_delta(epsilon: float, delta: float, at: float) -> float:
+    """Returns the largest delta that a mechanism with (epsilon, delta)-privacy can have at epsilon ``at``."""
+    return delta + (1 - delta) * pure(epsilon, at)
+
+
 def profile(run: SavedRun) -> Profile:
     """Returns the privacy profiles of the cluster with the weakest guarantee. The run must have a cluster."""
     cluster = worst(run.result.clusters)
@@ -87,7 +92,7 @@ def profile(run: SavedRun) -> Profile:
         learner=[] if delta_at is None else [(at, delta_at(at)) for at in grid],
         local=local,
         losses=losses,
-        bound=_exchanged(run) and classes_of(cluster) > 2,
+        bound=classes_of(cluster) > 2 if _exchanged(run) else cluster.delta > 0,
     )
 
 
@@ -124,14 +129,14 @@ def _among_sites(run: SavedRun) -> bool:
 
 
 def _exchanged(run: SavedRun) -> bool:
-    """Returns whether peers exchange labels. Otherwise all adversaries have the same epsilon."""
+    """Returns whether peers exchange labels."""
     return run.mechanism in (RESAMPLING, "permute")
 
 
 def _local(run: SavedRun, cluster: ClusterResult, at: float) -> float:
     f = cluster.flip_probability
     if f is None or not _exchanged(run):
-        return pure(cluster.local_epsilon, at)
+        return _implied_delta(cluster.local_epsilon, cluster.delta, at)
     return Classes(cluster_size=cluster.size, num_classes=classes_of(cluster), flip_probability=f).local_delta(at)
 
 
@@ -139,7 +144,9 @@ def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], flo
     """Returns delta as a function of epsilon against the learner alone, and whether it allows for missing answers."""
     f, s, num_classes = cluster.flip_probability, cluster.size, classes_of(cluster)
     if not _exchanged(run):
-        return (None if math.isinf(cluster.epsilon) else lambda at: pure(cluster.epsilon, at)), False
+        return (
+            None if math.isinf(cluster.epsilon) else lambda at: _implied_delta(cluster.epsilon, cluster.delta, at)
+        ), False
     if f is None or f == 0 or _among_sites(run):
         return None, False
     classes = Classes(cluster_size=s, num_classes=num_classes, flip_probability=f)

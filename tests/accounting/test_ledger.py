@@ -144,3 +144,12 @@ def test_more_classes_have_the_bound_of_their_cluster():
     assert release.losses(LEARNER).get_epsilon_for_delta(1e-3) == pytest.approx(
         multiclass.epsilon(members, 1e-3), rel=1e-2
     )
+
+
+def test_extra_reports_are_refused_against_a_coalition():
+    """The bound for coalitions assumes one report per member, so it would be too small."""
+    release = LabelRounds(clusters=(Members(size=20, flip_probability=0.05),), reports=400)
+    with pytest.raises(UnsupportedComposition):
+        release.delta("learner+1", 0.3)
+    with pytest.raises(UnsupportedComposition):
+        release.losses("learner+1")

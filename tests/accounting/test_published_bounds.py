@@ -40,3 +40,9 @@ def test_the_rule_of_thumb_flips_enough(size, target):
 def test_statements_outside_their_range_are_refused():
     with pytest.raises(ConfigurationError):
         published_bounds.paper_cluster_size(epsilon=1.5, flip_probability=0.1)
+
+
+def test_the_gaussian_limit_is_finite_for_a_tiny_flip_probability():
+    """For mu = 70.7, the privacy loss has the mean mu^2/2 = 2500, and its 99 % quantile is 2.33 mu higher."""
+    found = published_bounds.gaussian_epsilon(cluster_size=10, flip_probability=1e-5, delta=0.01)
+    assert found == pytest.approx(2500 + 2.33 * 70.7, abs=2)

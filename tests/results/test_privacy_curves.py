@@ -63,3 +63,11 @@ def test_epsilon_by_size_has_points_for_more_than_two_classes(exchange):
         assert epsilon == min(one.local_epsilon, shuffled.epsilon(1 / size**2))
     else:
         assert epsilon == planning.roster_epsilon(size, size, 0.05, 1 / size**2, num_classes=3)
+
+
+def test_curves_of_gaussian_noise_stay_at_or_above_the_stated_delta():
+    noisy = cluster(flip_probability=None, epsilon=1.0, delta=1e-4, local_epsilon=9.0)
+    run = kept(changed(clusters=[noisy]), happened=[], mechanism={"kind": "masked_feature_sums"})
+    found = privacy_curves.profile(run)
+    assert dict(found.learner)[1.0] == dict(found.local)[9.0] == 1e-4
+    assert min(delta for _, delta in found.learner) == 1e-4

@@ -97,7 +97,7 @@ def profile(run: SavedRun, found: Profile, *, key: str) -> str:
     if found.learner and not found.losses and run.mechanism == RESAMPLING:
         description += " The curve assumes that all members answer; the stated guarantee also holds if some do not."
     if found.bound:
-        description += " With more than two classes the curve is a proven upper bound; the true values may be lower."
+        description += " The curve is a proven upper bound; the true values may be lower."
     return markup.figure(
         svg_charts.curves(series, y_log=True, x_label="epsilon", y_label="delta"),
         key=f"{key}-profile",
