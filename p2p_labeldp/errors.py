@@ -153,7 +153,7 @@ def check_number(
         limits = {"at least": least, "above": above, "at most": most, "below": below}
         given = [f"{words} {limit:g}" for words, limit in limits.items() if limit is not None]
         kind = "a finite number" if least is None and most is None else "a finite number of"
-        allowed = " and ".join(given) if len(given) == 2 else f"{kind} {given[0]}"
+        allowed = " and ".join(given) if len(given) == 2 else " ".join([kind, *given])
         raise ConfigurationError(f"{value} given; {allowed} is possible", field=field)
     return float(value)
 

@@ -43,3 +43,8 @@ def test_an_integer_outside_its_limits_is_refused_with_the_limits(value):
     assert check_integer(3, "steps", least=1, most=3) == 3
     with pytest.raises(ConfigurationError, match=rf"^steps: {value} given; an integer from 1 to 3 is possible"):
         check_integer(value, "steps", least=1, most=3)
+
+
+def test_a_number_without_limits_must_still_be_finite():
+    with pytest.raises(ConfigurationError, match="a finite number"):
+        check_number(math.nan, "shift")

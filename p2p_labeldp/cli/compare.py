@@ -11,9 +11,9 @@ from p2p_labeldp.cli.output import answers, table_notes
 
 HELP = """Compare mechanisms on your table or a data set.
 
-The mechanisms are Algorithm 2 (the one that peers run), RRWithPrior in one and two stages, UniformRR, ClusterRR, DP-SGD
-and no privacy, all at the same epsilon. Each one runs several times with arrays, each time with other held-out rows and
-other random choices. The confidence interval is that of the mean accuracy and accounts for rows that trials share.
+The mechanisms are resampling (Algorithm 2), masked counts, RRWithPrior in one and two stages, UniformRR, ClusterRR,
+DP-SGD and no privacy, all at the same epsilon. Each one runs several times on the population engine, each time with new
+held-out rows and random choices. The confidence interval of the mean accuracy accounts for rows that trials share.
 
 The same epsilon does not mean the same protection. The table says against whom epsilon holds, which party sees the true
 labels, and what is released.

@@ -56,7 +56,7 @@ def read(file: str) -> Shard:
         shard = msgspec.json.decode(Path(file).read_bytes(), type=Shard)
     except OSError as exc:
         raise ConfigurationError(f"{file!r} cannot be read: {exc.strerror}", field="FILE") from exc
-    except msgspec.DecodeError:
+    except (ValueError, RecursionError):
         raise ConfigurationError(f"{file!r} is not a shard; `p2p-labeldp deploy` writes them", field="FILE") from None
     if not shard.peers:
         raise ConfigurationError(f"{file!r} lists no peers; at least 1 is needed", field="FILE")

@@ -30,9 +30,9 @@ Labels = npt.NDArray[np.integer[Any]]
 
 def check_classes(num_classes: int) -> int:
     """Returns ``num_classes`` if it is 2 to 256."""
-    if isinstance(num_classes, bool) or not MIN_CLASSES <= num_classes <= MAX_CLASSES:
+    if isinstance(num_classes, bool) or num_classes not in range(MIN_CLASSES, MAX_CLASSES + 1):
         raise ConfigurationError(
-            f"{num_classes} given; {MIN_CLASSES} to {MAX_CLASSES} are possible", field="num_classes"
+            f"{num_classes} given; it must be an integer from {MIN_CLASSES} to {MAX_CLASSES}", field="num_classes"
         )
     return int(num_classes)
 

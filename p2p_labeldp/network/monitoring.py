@@ -39,7 +39,7 @@ class Metrics:
         self._rejected = counter("messages_rejected", "Signed messages that the round refused.")
         self._accepted = counter("reports_accepted", "Reports that the learner accepted.")
         self._records = gauge("directory_records", "Peer records known, the own one included.")
-        self._requests = gauge("requests_sent", "Requests sent, and what they were answered.")
+        self._requests = gauge("requests_sent", "Requests sent.")
         self._bytes = gauge("request_bytes_sent", "Bytes of the bodies of requests sent.")
 
     def __call__(self, fact: Event) -> None:

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from p2p_labeldp.engines.processes import loopback_addresses as addresses
+from p2p_labeldp.errors import ConfigurationError
 
 _TIME_ERROR, _TIMEX_BYTES, _MAXERROR_AT = 5, 256, 24
 _MEMORY_FILES = (
@@ -182,7 +183,7 @@ def _cores(root: Path) -> float:
 def _addresses() -> int:
     try:
         block = addresses.claim(1)
-    except OSError:
+    except (OSError, ConfigurationError):
         return 0
     with block.claim:
         return addresses.PEERS_PER_BLOCK if block.octet is not None else addresses.PORTS_IN_RANGE

@@ -57,7 +57,7 @@ def read(directory: Path) -> Kept:
             next(rows)
             reports = [(int(row[-2]), int(row[-1])) for row in rows]
     except (OSError, ValueError, csv.Error, IndexError, StopIteration) as exc:
-        reason = exc.strerror if isinstance(exc, OSError) else exc or "noisy.csv is not a table"
+        reason = exc.strerror if isinstance(exc, OSError) else str(exc) or "noisy.csv is not a table"
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {reason}", field="DIR") from exc
     except ConfigurationError as exc:
         raise ConfigurationError(f"{str(directory)!r} is not a complete run: {exc}", field="DIR") from exc
