@@ -20,6 +20,8 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("unhurried")
 
+gc.set_threshold(50_000)  # allocations between garbage collections; with the default of 700, tests take 5 % longer
+
 ON_BOTH_LOOPS = re.compile(r"(^|\.)network\.(http\.|test_host$)")
 
 

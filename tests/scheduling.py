@@ -1,6 +1,6 @@
 """Assigns test files to pytest's workers, so that the cores stay busy while real rounds wait for their deadlines.
 
-Two workers take the files that compute, and the other workers take those that mostly wait. A worker that has no file of
+Two workers take the files that compute, and the other workers take those that often wait. A worker that has no file of
 its kind left takes the other kind. All tests of a file share a worker, because they share fixtures.
 """
 
@@ -10,7 +10,9 @@ COMPUTING_WORKERS = 2
 
 WAITING = (
     "end_to_end/test_by_hand.py",
+    "engines/processes/test_launcher.py",
     "network/test_peers.py",
+    "test_documents.py",
     "end_to_end/test_kills.py",
     "end_to_end/test_known_problems.py",
     "network/test_faulty_answers.py",
@@ -26,18 +28,15 @@ WAITING = (
 )
 """Files that wait for 20 s or more, roughly the longest first."""
 
-LONG = ("test_documents.py", "engines/processes/test_launcher.py")
-"""Files that compute for minutes. If they started last, one core would be idle at the end."""
-
 
 class WaitingOrComputing(LoadFileScheduling):
     """Replaces xdist's scheduler for ``--dist loadfile``."""
 
     def _assign_work_unit(self, node):
-        waiting, long = ([f"tests/{name}" for name in names] for names in (WAITING, LONG))
+        waiting = [f"tests/{name}" for name in WAITING]
         if self.nodes.index(node) < COMPUTING_WORKERS:
-            preferred = [*long, *(file for file in self.workqueue if file not in waiting), *waiting]
+            preferred = [*(file for file in self.workqueue if file not in waiting), *waiting]
         else:
-            preferred = [*waiting, *long, *self.workqueue]
+            preferred = [*waiting, *self.workqueue]
         self.workqueue.move_to_end(next(file for file in preferred if file in self.workqueue), last=False)
         super()._assign_work_unit(node)
