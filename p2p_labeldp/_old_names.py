@@ -324,6 +324,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "RunDirectory": "results.run_directory",
         "claimed": "results.run_directory",
     },
+    "results.statement.check_result": {"cause": "errors"},
     "studies": {
         "ARGUMENTS": "studies.arguments",
     },

@@ -111,6 +111,11 @@ class AuthenticationFailed(RemoteProtocolError):
         self.detail = detail
 
 
+def cause(error: Exception) -> str:
+    """Returns the text of an error for the local log. It says why an authentication failed, so it must not be sent."""
+    return getattr(error, "detail", "") or str(error)
+
+
 class ReplayedMessage(RemoteProtocolError):
     """The message repeats a nonce that has not expired yet."""
 
@@ -154,7 +159,7 @@ def check_number(
         given = [f"{words} {limit:g}" for words, limit in limits.items() if limit is not None]
         kind = "a finite number" if least is None and most is None else "a finite number of"
         allowed = " and ".join(given) if len(given) == 2 else " ".join([kind, *given])
-        raise ConfigurationError(f"{value} given; {allowed} is possible", field=field)
+        raise ConfigurationError(f"{value} given; it must be {allowed}", field=field)
     return float(value)
 
 
@@ -163,5 +168,5 @@ def check_integer(value: int, field: str, *, least: int, most: int | None = None
     is_integer = isinstance(value, Integral) and not isinstance(value, bool)
     if not is_integer or value < least or (most is not None and value > most):
         allowed = f"of at least {least}" if most is None else f"from {least} to {most}"
-        raise ConfigurationError(f"{value} given; an integer {allowed} is possible", field=field)
+        raise ConfigurationError(f"{value} given; it must be an integer {allowed}", field=field)
     return int(value)

@@ -27,7 +27,7 @@ def test_other_errors_stay_unchanged(field):
 
 @pytest.mark.parametrize("value", [0.0, -1.0, 1.5, math.nan, math.inf, True])
 def test_a_number_outside_its_limits_is_refused_with_the_limits(value):
-    with pytest.raises(ConfigurationError, match=rf"^share: {value} given; above 0 and at most 1 is possible"):
+    with pytest.raises(ConfigurationError, match=rf"^share: {value} given; it must be above 0 and at most 1"):
         check_number(value, "share", above=0, most=1)
 
 
@@ -41,7 +41,7 @@ def test_limits_are_included_or_excluded_as_stated():
 @pytest.mark.parametrize("value", [0, 4, 2.0, True])
 def test_an_integer_outside_its_limits_is_refused_with_the_limits(value):
     assert check_integer(3, "steps", least=1, most=3) == 3
-    with pytest.raises(ConfigurationError, match=rf"^steps: {value} given; an integer from 1 to 3 is possible"):
+    with pytest.raises(ConfigurationError, match=rf"^steps: {value} given; it must be an integer from 1 to 3"):
         check_integer(value, "steps", least=1, most=3)
 
 

@@ -30,9 +30,9 @@ class Guarantee:
 
     def __post_init__(self) -> None:
         if not self.epsilon >= 0:
-            raise ConfigurationError(f"{self.epsilon} given; 0 to infinity is possible", field="epsilon")
+            raise ConfigurationError(f"{self.epsilon} given; it must be at least 0", field="epsilon")
         if not 0 <= self.delta <= 1:
-            raise ConfigurationError(f"{self.delta} given; 0 to 1 is possible", field="delta")
+            raise ConfigurationError(f"{self.delta} given; it must be from 0 to 1", field="delta")
 
     @property
     def private(self) -> bool:

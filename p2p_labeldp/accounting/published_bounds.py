@@ -27,7 +27,9 @@ def paper_cluster_size(*, epsilon: float, flip_probability: float) -> float:
     """
     target, f = check_target(epsilon, "epsilon"), check_flip(flip_probability)
     if f == 0 or target >= 1:
-        raise ConfigurationError("the paper's bound needs eps below 1 and a flip probability above 0", field="epsilon")
+        raise ConfigurationError(
+            "the published bound needs an epsilon below 1 and a flip probability above 0", field="epsilon"
+        )
     return 1 / (f * target**2)
 
 

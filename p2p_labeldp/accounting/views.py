@@ -68,7 +68,7 @@ def views(
     size = check_count(cluster_size, "cluster_size")
     f = check_flip(flip_probability, num_classes)
     if exchange not in (RESAMPLE, PERMUTE):
-        raise ConfigurationError(f"{exchange} given; {RESAMPLE} or {PERMUTE} is possible", field="exchange")
+        raise ConfigurationError(f"{exchange} given; it must be {RESAMPLE} or {PERMUTE}", field="exchange")
     count = check_count(rounds, "rounds")
     learner_delta = roster_delta(size) if delta is None else check_delta(delta)
     local = local_epsilon(f, num_classes) * (count if fresh else 1)
@@ -145,10 +145,10 @@ class _Release:
         self.each = per_round
         if exchange == PERMUTE and (fresh or per_round != size):
             raise UnsupportedComposition(
-                "a permutation can be accounted only with one report per member and without fresh flips"
+                "a permutation can be accounted for only with one report per member and without fresh flips"
             )
         if fresh and num_classes > 2:
-            raise UnsupportedComposition("rounds with fresh flips can be accounted only for two classes")
+            raise UnsupportedComposition("rounds with fresh flips can be accounted for only for two classes")
 
     def learner(self, delta: float) -> Guarantee:
         size, f = self.size, self.flip
@@ -183,7 +183,7 @@ class _Release:
     def coalition(self, coalition_size: int, delta: float | None) -> Guarantee:
         if self.fresh or self.each != self.size:
             raise UnsupportedComposition(
-                "coalitions can be accounted only with one report per member and without fresh flips"
+                "coalitions can be accounted for only with one report per member and without fresh flips"
             )
         view = f"learner+{coalition_size}"
         if self.exchange == PERMUTE:  # members know their own flips; the shuffler hides the rest

@@ -130,7 +130,9 @@ def conformance(
         hypothesis_tests.check_reports(findings, part)
         hypothesis_tests.check_coins(findings, part, flips.of(part.cluster_size))
     if not findings.by_name:
-        raise ConfigurationError("not enough for any test; give mates, or labels and reports", field="observed")
+        raise ConfigurationError(
+            "no test can run on these observations; give the array mates, or both labels and reports", field="observed"
+        )
     combined = {name: p_values.bonferroni(findings.by_name[name]) for name in sorted(findings.by_name)}
     total_rounds = sum(part.shape[0] for part in rounds) + sum(sample.counts.size for sample in samples)
     return Conformance(p_values=combined, rounds=total_rounds, significance=significance)

@@ -305,7 +305,7 @@ def _check_rosters(seen: Witnessed) -> Iterable[str]:
             yield f"{peer} accepted a roster below the minimum size"
         claimed = roster.flip_probability, roster.delta, roster.holding_minimum
         if claimed != (rules.flip_probability, 1.0 / size**2, holding_minimum(size, rules.tolerated_loss)):
-            yield f"{peer} accepted a roster with another guarantee than its size gives"
+            yield f"{peer} accepted a roster whose guarantee is wrong for its size"
         if not seen.known.get(peer, frozenset()) - seen.liars <= set(roster.members):
             yield f"{peer} accepted a roster that leaves out members that it knew"
     for event in seen.facts:
@@ -313,9 +313,9 @@ def _check_rosters(seen: Witnessed) -> Iterable[str]:
         if event.peer in seen.liars:
             continue
         if isinstance(event, Committed) and (accepted is None or event.size != len(accepted.members)):
-            yield f"{event.peer} recorded another size than that of its roster"
+            yield f"{event.peer} recorded a size that differs from that of its roster"
         if isinstance(event, Flipped) and (accepted is None or event.flip_probability != accepted.flip_probability):
-            yield f"{event.peer} flipped with another probability than that of its roster"
+            yield f"{event.peer} did not use the flip probability of its roster"
         if isinstance(event, Signed) and seen.honest_learner:
             signed = seen.rosters[event.cluster]
             stated = (event.size, event.flip_probability, event.delta, event.holding_minimum)

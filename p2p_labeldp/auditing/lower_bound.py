@@ -97,8 +97,8 @@ class LowerBound:
     def __str__(self) -> str:
         rounded_down = float(Context(prec=4, rounding=ROUND_FLOOR).create_decimal(str(self.epsilon_lower)))
         return (
-            f"measured: epsilon is at least {rounded_down:g} at delta {self.delta:.3g} "
-            f"(confidence {self.confidence:.10g}; a lower bound, no guarantee)"
+            f"measured: epsilon is at least {rounded_down:g} at delta {self.delta:.3g} (confidence "
+            f"{self.confidence:.10g}; a lower bound, not a guarantee)"
         )
 
 

@@ -64,7 +64,9 @@ class Rounds:
                 raise ConfigurationError(f"dtype {array.dtype} given; whole numbers are needed", field=name)
             most = (shape[1] if name == "mates" else self.classes) - 1
             if int(array.min()) < UNSEEN or int(array.max()) > most:
-                raise ConfigurationError(f"values outside 0 to {most} (-1 where unseen)", field=name)
+                raise ConfigurationError(
+                    f"values outside 0 to {most} given; use -1 for a value that was not observed", field=name
+                )
         if shape[0] % self.clusters:
             raise ConfigurationError(
                 f"{shape[0]} rows given; a multiple of {self.clusters}, the number of clusters, is needed",

@@ -48,7 +48,9 @@ def rounds_of_facts(
         raise ConfigurationError(f"{len(by_run)} given for {len(runs)} runs; give one for each run", field="labels")
     parsed = [_Run(run, clusters, {} if truth is None else truth) for run, truth in zip(runs, by_run, strict=True)]
     if not any(run.mates or run.reports for run in parsed):
-        raise ConfigurationError("no requests and no accepted reports among the events", field="facts")
+        raise ConfigurationError(
+            "the events contain no requests and no accepted reports, so there is nothing to audit", field="facts"
+        )
     same_rosters = all(run.rosters == parsed[0].rosters for run in parsed)
     rows: dict[int, list[tuple[_Run, list[Name]]]] = {}
     for run in parsed:

@@ -181,12 +181,12 @@ def _check_affordable(options: dict[str, Any]) -> None:
     multiclass = options["num_classes"] > 2
     if multiclass and size > MAX_SIZE_OF_CLASSES:
         raise ConfigurationError(
-            f"{size} given; 1 to {MAX_SIZE_OF_CLASSES} are possible with more than 2 classes", field="cluster_size"
+            f"{size} given; it must be from 1 to {MAX_SIZE_OF_CLASSES} with more than 2 classes", field="cluster_size"
         )
     most = MAX_REPORTS_OF_CLASSES if multiclass else MAX_REPORTS
     if _reports(options) > most:
         raise ConfigurationError(
-            f"{_reports(options)} given, counting all rounds that reuse the flipped labels; up to {most} are possible",
+            f"{_reports(options)} given, counting all rounds that reuse the flipped labels; the maximum is {most}",
             field="reports",
         )
 

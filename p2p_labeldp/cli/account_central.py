@@ -165,7 +165,7 @@ def masked_counts(
         mechanism = MaskedCounts.calibrated(num_classes=classes, epsilon=epsilon)
         num_honest = group.honest if honest is None else check_count(honest, "honest")
         if num_honest > group.size:
-            raise ConfigurationError(f"{num_honest} given; 1 to {group.size} are possible", field="honest")
+            raise ConfigurationError(f"{num_honest} given; it must be from 1 to {group.size}", field="honest")
 
         def against(members: int) -> float:
             return masked_sums.epsilon(
@@ -241,15 +241,18 @@ def dp_sgd(
     ):  # fmt: skip
         check_count(examples, "examples", least=2)
         if check_count(batch, "batch") > examples:
-            raise ConfigurationError(f"{batch} given; 1 to {examples} are possible", field="batch")
+            raise ConfigurationError(f"{batch} given; it must be from 1 to {examples}", field="batch")
         at = 1 / examples if delta is None else delta
         if iteration:
             if epochs != 1:
-                raise ConfigurationError(f"{epochs} given; with --iteration only 1 is possible", field="epochs")
+                raise ConfigurationError(f"{epochs} given; it must be 1 with --iteration", field="epochs")
             record = _iterated(examples, batch, noise, noise_only_steps, at)
         else:
             if noise_only_steps:
-                raise ConfigurationError(f"{noise_only_steps} given; add --iteration", field="noise_only_steps")
+                raise ConfigurationError(
+                    f"{noise_only_steps} given without --iteration; add --iteration or leave this option out",
+                    field="noise_only_steps",
+                )
             record = _subsampled(examples, batch, epochs, noise, at)
     state(record, as_json)
 
@@ -258,9 +261,9 @@ def _subsampled(examples: int, batch: int, epochs: float, noise: float, delta: f
     from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian
 
     if not 0 < epochs <= MAX_EPOCHS:  # NaN compares false
-        raise ConfigurationError(f"{epochs} given; above 0 and at most {MAX_EPOCHS} is possible", field="epochs")
+        raise ConfigurationError(f"{epochs} given; it must be above 0 and at most {MAX_EPOCHS}", field="epochs")
     if noise < LEAST_NOISE:
-        raise ConfigurationError(f"{noise} given; {LEAST_NOISE} and above is possible", field="noise_multiplier")
+        raise ConfigurationError(f"{noise} given; it must be at least {LEAST_NOISE}", field="noise_multiplier")
     training = SubsampledGaussian(
         noise_multiplier=noise,
         sampling_probability=batch / examples,

@@ -74,7 +74,7 @@ def command(
 
         for name, level in (("epsilon_direction", epsilon_direction), ("epsilon_magnitude", epsilon_magnitude)):
             if not 1e-6 <= level <= 1e5:
-                raise ConfigurationError(f"{level} given; 1e-06 to 100000 is possible", field=name)
+                raise ConfigurationError(f"{level} given; it must be from 1e-06 to 100000", field=name)
         mechanism = Separated.calibrated(
             dimension=dimension,
             epsilon_direction=epsilon_direction,

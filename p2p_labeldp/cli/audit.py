@@ -67,7 +67,7 @@ def command(
 ) -> None:
     """Runs ``p2p-labeldp audit``, which ``HELP`` describes."""
     if engine not in ENGINES:
-        raise ConfigurationError(f"{engine!r} given; one of {', '.join(ENGINES)} is possible", field="--engine")
+        raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="--engine")
     if engine == "population" and peers is not None:
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
 

@@ -43,7 +43,7 @@ def command(
     if file is not None:
         return _study(file, state, as_json=as_json)
     if state is not None:
-        raise ConfigurationError("given without an invitation; add its file", field="--state")
+        raise ConfigurationError("given without an invitation; add the invitation file to the command", field="--state")
 
     from dataclasses import asdict
 
@@ -57,7 +57,9 @@ def command(
     else:
         typer.echo("\n".join(_lines(limits, fits)))
     if not enough:
-        typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {fits.bound_by} for {fits.peers:,}", err=True)
+        typer.echo(
+            f"p2p-labeldp: {peers:,} peers can't run here: the limit on {fits.bound_by} allows {fits.peers:,}", err=True
+        )
     return 0 if enough else NOT_ENOUGH
 
 

@@ -48,7 +48,7 @@ def command(
     files = [directory / f"{i}.json" for i in range(count)]
     present = next((file for file in files if file.exists()), None)
     if present is not None:
-        raise ConfigurationError(f"{str(present)!r} exists already; a new directory is needed", field="--out")
+        raise ConfigurationError(f"{str(present)!r} exists already; choose a new directory", field="--out")
     data = {"name": name or DEFAULT} if csv is None else {"csv": csv, "label": label}
     with renaming_field({**data_source.OF_A_TABLE, "data.name": "NAME", "data.peers": "--count"}):
         split = experiment.split_of(

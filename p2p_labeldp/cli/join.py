@@ -81,13 +81,15 @@ def command(
     invited, lines = invitation.read(file), Lines(as_json=as_json)
     study, directory = invited.study, Path(state or f"{table}.site")
     if site not in study.sites:
-        raise ConfigurationError(f"{site!r} given; the invitation has {', '.join(study.sites)}", field="--site")
+        raise ConfigurationError(
+            f"{site!r} given; the sites of the invitation are {', '.join(study.sites)}", field="--site"
+        )
     if listen is None and (bind is not None or not study.relays):
         raise ConfigurationError(
             "missing; HOST:PORT is needed with --bind, or if the study has no relay", field="--listen"
         )
     if decimal not in (None, ".", ","):
-        raise ConfigurationError(f"{decimal!r} given; . or , is possible", field="--decimal")
+        raise ConfigurationError(f"{decimal!r} given; it must be '.' or ','", field="--decimal")
     place, bound = None if listen is None else Place(*parse_place(listen, field="--listen")), bind_of(bind)
     if code is not None or not site_state.confirmed(directory, invited):
         _check_code(code, invited)
@@ -120,7 +122,9 @@ def _check_code(given: str | None, invited: Invitation) -> None:
     from p2p_labeldp.sites import codes
 
     if given is None:
-        typer.echo("Call the office at a number that you already had. Use no code that came with the file.", err=True)
+        typer.echo(
+            "Call the office at a number that you already had. Do not use a code that came with the file.", err=True
+        )
         typer.echo("Study code: ", err=True, nl=False)
         given = sys.stdin.readline(100).strip()
     if codes.typed(given, field="--code") != codes.code_of(invited.digest):

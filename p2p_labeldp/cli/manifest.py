@@ -23,7 +23,7 @@ from p2p_labeldp.cli.options.policy import (
 )
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output.answers import printable
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, cause
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import Proposal
@@ -105,7 +105,7 @@ def create(
     secret_file = f"{out}{ROUND_KEY_SUFFIX}"
     for name in (out, secret_file):
         if Path(name).exists():
-            raise ConfigurationError(f"{name!r} exists already; a new file is needed", field="--out")
+            raise ConfigurationError(f"{name!r} exists already; choose a new file", field="--out")
     prepared = experiment.prepare(chosen, engine="processes", seed=experiment.PUBLIC_SEED)
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)
@@ -180,11 +180,11 @@ def check(
     policy = replace(policy, learner=expected, classes=None if classes is None else label_space_of(classes).classes)
     for members in size or []:
         if not 2 <= members <= MAX_CLUSTER_SIZE:
-            raise ConfigurationError(f"{members} given; 2 to {MAX_CLUSTER_SIZE} are possible", field="--size")
+            raise ConfigurationError(f"{members} given; it must be from 2 to {MAX_CLUSTER_SIZE}", field="--size")
     try:
         opened = _open(file)
     except ProtocolError as exc:
-        reasons = [f"policy: manifest: {getattr(exc, 'detail', '') or exc}"]
+        reasons = [f"policy: manifest: {cause(exc)}"]
     else:
         reasons = _reasons(opened, policy, size or [])
     if as_json:
@@ -291,7 +291,8 @@ def _secret_in(secret_file: Path) -> bytes:
         secret = bytes.fromhex(secret_file.read_text(encoding="ascii").strip())
     except OSError as exc:
         raise ConfigurationError(
-            f"{str(secret_file)!r} can't be read: {exc.strerror}; a manifest is for one round, create a new one",
+            f"{str(secret_file)!r} can't be read: {exc.strerror}; each manifest works for only one round, so create a "
+            "new manifest",
             field="--manifest",
         ) from exc
     except ValueError:

@@ -306,5 +306,8 @@ def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Exampl
 
     content = read_content(file, field="EXAMPLE")
     if content.label not in label_space.classes:
-        raise ConfigurationError(f"the label in {file!r} is none of {', '.join(label_space.classes)}", field="EXAMPLE")
+        raise ConfigurationError(
+            f"the label in {file!r} is not a class of this round; it must be one of {', '.join(label_space.classes)}",
+            field="EXAMPLE",
+        )
     return Example(features=tuple(content.features), label=label_space.classes.index(content.label), label_id=label_id)

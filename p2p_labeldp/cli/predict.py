@@ -53,7 +53,7 @@ def command(
     if out is not None and Path(out).exists():  # before the long part
         raise ConfigurationError(f"{out!r} exists already; choose a new file", field="--out")
     if decimal not in (None, ".", ","):
-        raise ConfigurationError(f"{decimal!r} given; . or , is possible", field="--decimal")
+        raise ConfigurationError(f"{decimal!r} given; it must be '.' or ','", field="--decimal")
     model = saved_model.load(directory)
     choices = user_tables.Choices(sheet=sheet, separator=data_source.separator_of(separator), encoding=encoding)
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):

@@ -98,7 +98,10 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pe
     policy = policy_of(**asdict(shard.limits))
     label_space = LabelSpace(classes=tuple(shard.classes))
     if member.example.label not in label_space.classes:
-        raise ConfigurationError(f"the label of a peer is none of {', '.join(label_space.classes)}", field="FILE")
+        raise ConfigurationError(
+            f"the label of a peer is not a class of this round; it must be one of {', '.join(label_space.classes)}",
+            field="FILE",
+        )
     host, port = parse_place(f"{shard.host}:{member.port}", field="FILE")
     randomness = Secret(_secret(member.key))
     keys = Keys(randomness.identity())

@@ -59,14 +59,14 @@ def command(
 ) -> int:
     """Runs ``p2p-labeldp simulate``, which ``HELP`` describes."""
     if not 1 <= scenarios <= MAX_SCENARIOS:
-        raise ConfigurationError(f"{scenarios} given; 1 to {MAX_SCENARIOS} are possible", field="--scenarios")
+        raise ConfigurationError(f"{scenarios} given; it must be from 1 to {MAX_SCENARIOS}", field="--scenarios")
     from p2p_labeldp.engines.fault_simulation import presets
     from p2p_labeldp.randomness import MAX_SEED
 
     if not 0 <= seed <= MAX_SEED + 1 - scenarios:
-        raise ConfigurationError(f"{seed} given; 0 to 2^64 - 1 are possible", field="--seed")
+        raise ConfigurationError(f"{seed} given; it must be from 0 to 2^64 - 1", field="--seed")
     if faults not in presets.NAMES:
-        raise ConfigurationError(f"{faults!r} given; one of {', '.join(presets.NAMES)} is possible", field="--faults")
+        raise ConfigurationError(f"{faults!r} given; it must be one of {', '.join(presets.NAMES)}", field="--faults")
     if scenarios > 1 and only is not None:
         raise ConfigurationError(
             "given with --scenarios, but faults can be chosen only for a single scenario", field="--only"

@@ -139,8 +139,8 @@ class Field:
         """Raises a one-line error about the field ``name`` if ``value`` is not allowed."""
         assert self.rule is not None
         if not (value is None and self.optional) and not self.rule.admits(value):
-            allowed = self.rule.text() + (", or none," if self.optional else "")
-            raise ConfigurationError(f"{reprlib.repr(value)} given; {allowed} is allowed", field=name)
+            allowed = self.rule.text() + (", or none" if self.optional else "")
+            raise ConfigurationError(f"{reprlib.repr(value)} given; it must be {allowed}", field=name)
 
 
 @functools.cache

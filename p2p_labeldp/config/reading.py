@@ -180,7 +180,7 @@ def _check_tree(section: type[Section], tree: Mapping[str, Any], path: str) -> N
         else:
             known_keys = ", ".join(fields(field.section))
             raise ConfigurationError(
-                f"{reprlib.repr(value)} given; a table of {known_keys} is allowed", field=dotted(path, key)
+                f"{reprlib.repr(value)} given; it must be a table of {known_keys}", field=dotted(path, key)
             )
 
 

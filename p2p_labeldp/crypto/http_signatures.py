@@ -138,7 +138,7 @@ def signature_base(components: Sequence[str], values: Sequence[str], params: str
     """
     text = "".join(values)
     if not (text.isascii() and text.isprintable()):
-        raise AuthenticationFailed("a covered value is not printable ASCII")
+        raise AuthenticationFailed("a signed field of the message is not printable ASCII")
     lines = [f"{component}: {value}" for component, value in zip(components, values, strict=True)]
     lines.append(f'"@signature-params": {params}')
     return "\n".join(lines).encode()
@@ -276,7 +276,9 @@ def verify_response(
     public, signature = bytes.fromhex(claim[3]), _signature(headers)
     signer = peer_id(public)
     if signer != sender:
-        raise AuthenticationFailed(f"response by {signer.hex()} to a request for {sender.hex()}")
+        raise AuthenticationFailed(
+            f"the response is signed by {signer.hex()}, but the request was sent to {sender.hex()}"
+        )
     digest, content_type, to = _common(headers, body, recipient)
     values = (str(status), digest, content_type, to, request_signature[_VALUE_AT:])
     verify(public, signature, signature_base(RESPONSE_COMPONENTS, values, claim[1]))
@@ -329,7 +331,7 @@ def _common(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[
     if to != recipient.hex():
         raise AuthenticationFailed(f"message for {to[:64]!r}, but the receiver's id is {recipient.hex()}")
     if digest != content_digest(body):
-        raise AuthenticationFailed(f"content-digest {digest[:80]!r} is not the body's")
+        raise AuthenticationFailed(f"content-digest {digest[:80]!r} does not match the body")
     if "content-type" not in headers:
         raise AuthenticationFailed("no content-type")
     return digest, headers["content-type"], to
@@ -337,4 +339,6 @@ def _common(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[
 
 def _format_error(headers: Mapping[str, str], field: str) -> AuthenticationFailed:
     """Returns the error for a signature header that is missing or not in the one supported format."""
-    return AuthenticationFailed(f"{field} does not have the form of the profile: {headers.get(field, '')[:400]!r}")
+    return AuthenticationFailed(
+        f"{field} does not have the format that this protocol requires: {headers.get(field, '')[:400]!r}"
+    )

@@ -61,7 +61,7 @@ class SealingKey:
         try:
             return _SUITE.decrypt(box, self._private, info)
         except (InvalidTag, ValueError) as error:
-            raise AuthenticationFailed(f"sealed data of {len(box)} bytes does not open") from error
+            raise AuthenticationFailed(f"sealed data of {len(box)} bytes cannot be decrypted") from error
 
 
 def seal(public: bytes, plaintext: bytes, *, info: bytes) -> bytes:

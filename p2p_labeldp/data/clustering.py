@@ -82,12 +82,12 @@ class Clustering:
                 field="clustering",
             )
         if not (np.isfinite(self.mean).all() and np.isfinite(self.centroids).all()):
-            raise ConfigurationError("finite means and centroids are needed", field="clustering")
+            raise ConfigurationError("all means and centroids must be finite", field="clustering")
         if not (np.isfinite(self.scale).all() and (self.scale > 0).all()):
-            raise ConfigurationError("finite scales above 0 are needed", field="clustering")
+            raise ConfigurationError("all scales must be finite and above 0", field="clustering")
         ids = np.unique(self.cluster_of_centroid)
         if not np.array_equal(ids, np.arange(len(ids))):
-            raise ConfigurationError("cluster ids 0, 1, 2, ... without a gap are needed", field="clustering")
+            raise ConfigurationError("the cluster ids must be 0, 1, 2, ... without a gap", field="clustering")
 
     @property
     def count(self) -> int:
@@ -126,7 +126,7 @@ class Clustering:
             return cls(**payload)
         except (TypeError, ValueError, OverflowError) as exc:  # wrong keys, ragged lists, words for numbers
             raise ConfigurationError(
-                "a payload of mean, scale, centroids and cluster_of_centroid is needed", field="clustering"
+                "the payload must contain mean, scale, centroids and cluster_of_centroid", field="clustering"
             ) from exc
 
 
@@ -169,11 +169,11 @@ def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: i
     rows = _rows(features, None)
     if not 1 <= count <= len(rows):
         raise ConfigurationError(
-            f"{count} given; 1 to {len(rows)} are possible with {len(rows)} rows", field="clusters.count"
+            f"{count} given; it must be from 1 to {len(rows)}, the number of rows", field="clusters.count"
         )
     if not 1 <= minimum_size <= len(rows):
         raise ConfigurationError(
-            f"{minimum_size} given; 1 to {len(rows)} are possible with {len(rows)} rows", field="clusters.minimum_size"
+            f"{minimum_size} given; it must be from 1 to {len(rows)}, the number of rows", field="clusters.minimum_size"
         )
     mean, scale = _mean_and_scale(rows)
     standardised = standardise(rows, mean, scale)

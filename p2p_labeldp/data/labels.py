@@ -26,7 +26,7 @@ class LabelSpace:
     def __post_init__(self) -> None:
         if not 2 <= len(self.classes) <= MAX_CLASSES:
             raise ConfigurationError(
-                f"{len(self.classes)} classes given; 2 to {MAX_CLASSES} are possible", field="label space"
+                f"{len(self.classes)} classes given; there must be 2 to {MAX_CLASSES}", field="label space"
             )
         if len(set(self.classes)) != len(self.classes):
             raise ConfigurationError("a class is named twice; give each name once", field="label space")

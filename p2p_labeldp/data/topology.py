@@ -54,11 +54,13 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
             file is not an edge list.
     """
     if kind not in KINDS:
-        raise ConfigurationError(f"{kind!r} given; one of {', '.join(KINDS)} is allowed", field="topology.kind")
+        raise ConfigurationError(f"{kind!r} given; it must be one of {', '.join(KINDS)}", field="topology.kind")
     if size < 2:
         raise ConfigurationError(f"{size} given; at least 2 peers are needed", field="data.peers")
     if degree < 1:
-        raise ConfigurationError(f"{degree} given; 1 to {size - 1} are possible here", field="topology.degree")
+        raise ConfigurationError(
+            f"{degree} given; it must be from 1 to {size - 1} for {size} peers", field="topology.degree"
+        )
     import networkx as nx
 
     # One generator for all attempts, so that each attempt draws another graph.
@@ -90,7 +92,8 @@ def _random(kind: str, size: int, degree: int, rng: random.Random) -> networkx.G
         return nx.complete_graph(size)
     if degree < 2:
         raise ConfigurationError(
-            f"{degree} given for {size} peers, whose graph would not be connected; 2 to {size - 1} are possible here",
+            f"{degree} given for {size} peers, whose graph would not be connected; the degree must be from 2 to "
+            f"{size - 1}",
             field="topology.degree",
         )
     if kind == "small_world":

@@ -83,7 +83,7 @@ def check_sizes(*, peers: int, shards: int) -> None:
         raise ConfigurationError(f"{peers} given; at least 2 are needed", field="--peers")
     if not 1 <= shards <= peers:
         raise ConfigurationError(
-            f"{shards} given; 1 to {peers} are allowed, because each shard needs a peer", field="--shards"
+            f"{shards} given; it must be from 1 to {peers}, because each shard needs a peer", field="--shards"
         )
     largest = -(-peers // shards)
     most = min((OPEN_FILES - SHARED_FILES) // PEER_FILES, 65_535 - FIRST_PORT)
@@ -110,8 +110,8 @@ def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IP
     containers = shards + 1
     if containers > BRIDGE_PORTS:
         raise ConfigurationError(
-            f"{shards} given; at most {BRIDGE_PORTS - 1} are possible, because a bridge has {BRIDGE_PORTS} ports and"
-            " the learner needs one",
+            f"{shards} given; it must be at most {BRIDGE_PORTS - 1}, because a network bridge has {BRIDGE_PORTS} "
+            "ports and the learner needs one",
             field="--shards",
         )
     if subnet is not None and containers > subnet.num_addresses - 3:  # network, broadcast, gateway
@@ -121,15 +121,16 @@ def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IP
         )
     if containers > COMPOSE_CONTAINERS:
         raise ConfigurationError(
-            f"{shards} given; at most {COMPOSE_CONTAINERS - 1} are possible, because Compose stalls with more than"
-            f" {COMPOSE_CONTAINERS} containers and one is the learner. Put more peers into each, or use Kubernetes",
+            f"{shards} given; it must be at most {COMPOSE_CONTAINERS - 1}, because Compose stalls with more than "
+            f"{COMPOSE_CONTAINERS} containers and one is the learner. Put more peers into each container, or use "
+            "Kubernetes",
             field="--shards",
         )
     needed = round(LEARNER_MIB + SHARD_MIB * shards + PEER_MIB * 2 * peers)
     if memory_mib is not None and needed > memory_mib:
         raise ConfigurationError(
-            f"{shards} given; {containers} containers need {needed} MiB, and {memory_mib} MiB are available. Put more"
-            " peers into each, or give the memory of a larger computer with --memory",
+            f"{shards} given; {containers} containers need {needed} MiB, and {memory_mib} MiB are available. Put more "
+            "peers into each container, or give the memory of a larger computer with --memory",
             field="--shards",
         )
 
@@ -159,7 +160,9 @@ def make(
         ConfigurationError: The deployment is impossible.
     """
     if chosen.policy.enrolment_key is not None:
-        raise ConfigurationError("given, but deployed peers have no enrolments", field="policy.enrolment_key")
+        raise ConfigurationError(
+            "given, but `deploy` creates no enrolments for its peers; remove this setting", field="policy.enrolment_key"
+        )
     prepared = experiment.prepare(chosen, engine="processes", seed=experiment.PUBLIC_SEED)
     study, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())

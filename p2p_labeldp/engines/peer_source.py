@@ -72,7 +72,7 @@ class NetworkSource:
                 field="cluster_size",
             )
         if not LEAST_SIZE <= self.peers <= MAX_PEERS:
-            raise ConfigurationError(f"{self.peers} given; {LEAST_SIZE} to {MAX_PEERS} are possible", field="peers")
+            raise ConfigurationError(f"{self.peers} given; it must be from {LEAST_SIZE} to {MAX_PEERS}", field="peers")
 
     @property
     def clusters(self) -> int:

@@ -201,21 +201,21 @@ def _chosen(words: npt.NDArray[np.uint64], size: int, exchange: str) -> npt.NDAr
 
 def _check_exchange(exchange: str) -> None:
     if exchange not in EXCHANGES:
-        raise ConfigurationError(f"{exchange!r} given; one of {', '.join(EXCHANGES)} is allowed", field="exchange.kind")
+        raise ConfigurationError(f"{exchange!r} given; it must be one of {', '.join(EXCHANGES)}", field="exchange.kind")
 
 
 def _check_randomness(seed: int | None, round_number: int) -> None:
     if seed is not None:
         randomness.check_seed(seed)
     if not 0 <= round_number < 1 << 32:
-        raise ConfigurationError(f"{round_number} given; 0 to 2^32 - 1 are possible", field="round_number")
+        raise ConfigurationError(f"{round_number} given; it must be from 0 to 2^32 - 1", field="round_number")
 
 
 def _checked_labels(labels: Labels, num_classes: int) -> npt.NDArray[np.uint8]:
     array = np.asarray(labels)
     randomized_response.check_classes(num_classes)
     if array.dtype.kind not in "iu" or (array.size and not 0 <= array.min() <= array.max() < num_classes):
-        raise ConfigurationError(f"integers 0 to {num_classes - 1} are needed", field="labels")
+        raise ConfigurationError(f"each label must be an integer from 0 to {num_classes - 1}", field="labels")
     return array.astype(np.uint8, copy=False)
 
 

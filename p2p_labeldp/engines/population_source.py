@@ -54,9 +54,9 @@ class PopulationSource:
             ConfigurationError: ``ones`` or ``rounds`` out of range.
         """
         if not 0 <= ones <= self.cluster_size:
-            raise ConfigurationError(f"{ones} given; 0 to {self.cluster_size} are possible", field="ones")
+            raise ConfigurationError(f"{ones} given; it must be from 0 to {self.cluster_size}", field="ones")
         if not 1 <= rounds <= MAX_ROUNDS:
-            raise ConfigurationError(f"{rounds} given; 1 to {MAX_ROUNDS} are possible", field="rounds")
+            raise ConfigurationError(f"{rounds} given; it must be from 1 to {MAX_ROUNDS}", field="rounds")
         counts = np.empty(rounds, dtype=np.int64)
         blocks = population.count_ones(
             (np.arange(self.cluster_size) < ones).astype(np.uint8),

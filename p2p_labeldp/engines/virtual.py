@@ -82,7 +82,7 @@ class _TransparentKeys:
             raise MalformedMessage("the envelope is too long")
         head = kind.encode() + b"\0"
         if data[32 : 32 + len(head)] != head:
-            raise AuthenticationFailed("the envelope has another kind")
+            raise AuthenticationFailed("the envelope is not of the expected kind")
         public = data[:32]
         return Signed(public=public, peer_id=hashlib.sha256(public).digest(), payload=data[32 + len(head) :])
 
@@ -92,7 +92,7 @@ class _TransparentKeys:
 
     def open(self, box: bytes, *, info: bytes) -> bytes:
         if box[:32] != self.public or box[32:64] != hashlib.sha256(info).digest():
-            raise AuthenticationFailed("the sealed data does not open")
+            raise AuthenticationFailed("the sealed data cannot be decrypted")
         return box[72:]
 
 

@@ -17,7 +17,7 @@ MAX_PROCESSES = 1500
 def check_engine(engine: str) -> str:
     """Returns ``engine`` if there is one of that name."""
     if engine not in ENGINES:
-        raise ConfigurationError(f"{engine!r} given; one of {', '.join(ENGINES)} is allowed", field="engine")
+        raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="engine")
     return engine
 
 
@@ -25,7 +25,7 @@ def supported(config: Config, engine: str) -> None:
     kind = config.mechanism.kind
     if kind not in central_mechanisms.RUN_BY_PEERS and engine != "population":
         raise ConfigurationError(
-            f"{kind!r} given; peers run 'resampling' and 'masked_counts'; for other kinds add --engine population",
+            f"{kind!r} given; peers run only 'resampling' and 'masked_counts'; for other kinds add --engine population",
             field="mechanism.kind",
         )
     if kind != central_mechanisms.RESAMPLING and config.exchange.kind == PERMUTE:
@@ -42,7 +42,8 @@ def supported(config: Config, engine: str) -> None:
         # This engine does not enforce peer limits. Refuse the run instead of ignoring the limit.
         if engine == "population" and getattr(config.policy, name) is not None:
             raise ConfigurationError(
-                f"{getattr(config.policy, name)} given; this engine has no peers; remove the limit or change --engine",
+                f"{getattr(config.policy, name)} given, but this engine has no peers that enforce limits; remove the "
+                "limit or change --engine",
                 field=f"policy.{name}",
             )
 

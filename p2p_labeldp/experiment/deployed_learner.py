@@ -66,7 +66,7 @@ def learn(
 
     def announce(address: Address) -> None:
         left = terms.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
-        what = "it goes on with the round that it was in" if resumed else f"peers can join for {left:.0f} s"
+        what = "it resumes its interrupted round" if resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}")
         say(f"classes: {','.join(terms.classes)}")
         if terms.quorum and terms.enrolment_key is None:

@@ -96,7 +96,7 @@ def run(
     began = time.monotonic()
     if config.policy.enrolment_key is not None:
         raise ConfigurationError(
-            "given; the peers of a local run have no enrolments; remove the key, or use the learner command",
+            "given, but the peers of a local run have no enrolments; remove the key, or use the learner command",
             field="policy.enrolment_key",
         )
     prepared = preparation.prepare(

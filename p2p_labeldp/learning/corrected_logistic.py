@@ -123,7 +123,7 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         indices = order[at]
         if not (self.classes_[indices] == noisy).all():
             unknown = noisy[self.classes_[indices] != noisy][0]
-            raise ValueError(f"label {unknown!r} is none of the classes {list(self.classes_)}")
+            raise ValueError(f"label {str(unknown)!r} is not one of the classes {self.classes_.tolist()}")
         return indices
 
     def _minimise(self, features: npt.NDArray[Any], targets: npt.NDArray[np.float64]) -> Self:
@@ -133,7 +133,7 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         minimum = minimise(loss, tolerance=self.tol, max_iterations=self.max_iter)
         if not minimum.converged:
             warnings.warn(
-                f"stopped after {minimum.iterations} iterations; more, or a larger l2, would converge",
+                f"stopped after {minimum.iterations} iterations without converging; increase max_iter or l2",
                 ConvergenceWarning,
                 stacklevel=3,
             )

@@ -53,9 +53,12 @@ def soft_targets(
     """
     check_number(correction, "correction", least=0, below=1)
     if labels.ndim != 1 or labels.dtype.kind not in "iu":
-        raise ConfigurationError(f"{labels.dtype} of shape {labels.shape} given; n integers are needed", field="labels")
+        raise ConfigurationError(
+            f"{labels.dtype} of shape {labels.shape} given; a one-dimensional array of integers is needed",
+            field="labels",
+        )
     if len(labels) and not 0 <= labels.min() <= labels.max() < num_classes:
-        raise ConfigurationError(f"indices 0 to {num_classes - 1} are needed", field="labels")
+        raise ConfigurationError(f"each label must be a class index from 0 to {num_classes - 1}", field="labels")
     targets = np.zeros((len(labels), num_classes))
     targets[np.arange(len(labels)), labels] = 1.0
     if correction == 0:

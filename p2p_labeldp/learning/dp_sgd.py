@@ -134,4 +134,4 @@ def check_examples(features: Features, labels: Labels, num_classes: int) -> None
             f"shapes {features.shape} and {labels.shape} given; (n, d) and (n,) with n >= 1 are needed", field="labels"
         )
     if labels.dtype.kind not in "iu" or not 0 <= labels.min() <= labels.max() < num_classes:
-        raise ConfigurationError(f"indices 0 to {num_classes - 1} are needed", field="labels")
+        raise ConfigurationError(f"each label must be a class index from 0 to {num_classes - 1}", field="labels")

@@ -56,7 +56,7 @@ def fit(
             space.
     """
     if model_name not in MODELS:
-        raise ConfigurationError(f"{model_name!r} given; one of {', '.join(MODELS)} is allowed", field="learner.model")
+        raise ConfigurationError(f"{model_name!r} given; it must be one of {', '.join(MODELS)}", field="learner.model")
     check_examples(features, labels, len(label_space))
     from sklearn.dummy import DummyClassifier
     from sklearn.pipeline import make_pipeline

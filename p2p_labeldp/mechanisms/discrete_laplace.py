@@ -29,7 +29,7 @@ def check_scale(scale: Fraction) -> Fraction:
     """Returns ``scale`` if it is a fraction above 0 and at most 10^9."""
     if not isinstance(scale, Fraction) or not 0 < scale <= MAX_SCALE:
         raise ConfigurationError(
-            f"{scale!r} given; a Fraction above 0 and at most {MAX_SCALE} is possible", field="noise_scale"
+            f"{scale!r} given; it must be a Fraction above 0 and at most {MAX_SCALE}", field="noise_scale"
         )
     return scale
 

@@ -101,10 +101,13 @@ def members_of(labels: Labels, clusters: Labels, *, num_classes: int, count: int
     """Checks labels and clusters, and returns the indices of each cluster's members in ascending order."""
     for name, values, bound in (("labels", labels, num_classes), ("clusters", clusters, count)):
         if values.ndim != 1 or values.shape != labels.shape or values.dtype.kind not in "iu":
-            raise ConfigurationError(f"{values.dtype} of shape {values.shape} given; n integers are needed", field=name)
+            raise ConfigurationError(
+                f"{values.dtype} of shape {values.shape} given; a one-dimensional array of integers is needed",
+                field=name,
+            )
         if values.size and not 0 <= values.min() <= values.max() < bound:
             raise ConfigurationError(
-                f"{values.min()} to {values.max()} given; 0 to {bound - 1} is possible", field=name
+                f"values from {values.min()} to {values.max()} given; they must be from 0 to {bound - 1}", field=name
             )
     order = np.argsort(clusters, kind="stable")
     return iter(np.split(order, np.cumsum(np.bincount(clusters, minlength=count))[:-1]))

@@ -64,8 +64,8 @@ class Group:
         check_number(self.colluding_share, "colluding_share", least=0, below=1)
         if self.honest < 1:
             raise ConfigurationError(
-                f"{self.colluding_share:g} given: of {self.size} members, {self.minimum} are certain to be summed, and"
-                f" {self.colluders} of them may be malicious; a smaller share or larger clusters are needed",
+                f"{self.colluding_share:g} given: a sum can include as few as {self.minimum} of {self.size} members, "
+                f"and {self.colluders} of them may be malicious; choose a smaller share or larger clusters",
                 field="colluding_share",
             )
 
@@ -98,8 +98,8 @@ class Group:
         """
         if self.size > MAX_GROUP:
             raise ConfigurationError(
-                f"a group has {self.size} members, and at most {MAX_GROUP} peers can mask for each other; use one group"
-                " for each cluster with enough clusters, or the population engine",
+                f"a group has {self.size} members, but a masked sum allows at most {MAX_GROUP} peers; use smaller "
+                "clusters with one group each, or the population engine",
                 field="one_group",
             )
         if self.quorum > self.minimum:
@@ -133,7 +133,7 @@ class MaskedCounts:
         check_classes(self.num_classes)
         if discrete_laplace.check_scale(self.noise_scale) > MAX_SCALE:
             least = self.changed_counts / MAX_SCALE
-            raise ConfigurationError(f"{self.epsilon:.3g} given; more than {least:g} is possible", field="epsilon")
+            raise ConfigurationError(f"{self.epsilon:.3g} given; it must be more than {least:g}", field="epsilon")
         Group(1 << 20, self.tolerated_loss, self.colluding_share)  # checks the two shares
 
     @classmethod

@@ -75,7 +75,8 @@ class MaskedFeatureSums:
         numbers = (features + 1) * (1 if self.num_classes == 2 else self.num_classes)
         if numbers > MAX_NUMBERS:
             raise ConfigurationError(
-                f"{features} given; these features need {numbers} sums, but at most {MAX_NUMBERS} sums are possible",
+                f"{features} given; these features need {numbers} sums, but the maximum is {MAX_NUMBERS}; use fewer "
+                "features",
                 field="features",
             )
         return numbers
@@ -87,7 +88,9 @@ class MaskedFeatureSums:
             ConfigurationError: The number of rows is not the group's size, or a row's norm is too large for the noise.
         """
         if len(rows) != self.group.size or np.square(rows, dtype=np.float64).sum(axis=1).max() > squared_sensitivity(2):
-            raise ConfigurationError(f"{self.group.size} rows made by to_integers are needed", field="rows")
+            raise ConfigurationError(
+                f"give {self.group.size} rows, one for each member, as to_integers() returns them", field="rows"
+            )
         sums = np.stack([rows[labels == label].sum(axis=0) for label in range(self.num_classes == 2, self.num_classes)])
         noise = gaussian_noise(self.share_variance, words, members=len(rows), length=self.numbers(rows.shape[1] - 1))
         return np.asarray(sums + noise.reshape(sums.shape))

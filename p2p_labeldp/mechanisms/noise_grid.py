@@ -89,8 +89,8 @@ def enlarged(standard_deviation: float, *, sensitivity: float, rounding: float) 
     share = standard_deviation / sensitivity * rounding * 2.0**-SCALE_BITS
     if share >= 0.5:
         raise ConfigurationError(
-            f"{standard_deviation:g} given, {standard_deviation / sensitivity:.3g} times the sensitivity; at most"
-            f" {0.5 / share * standard_deviation:.3g} is possible",
+            f"{standard_deviation:g} given, {standard_deviation / sensitivity:.3g} times the sensitivity; it must be "
+            f"at most {0.5 / share * standard_deviation:.3g}",
             field="standard_deviation",
         )
     return standard_deviation / (1 - share)

@@ -111,7 +111,7 @@ class Polya(ExactDistribution):
 
     def __init__(self, *, scale: Fraction, shares: int, bits: int = WORD_BITS) -> None:
         if check_scale(scale) > MAX_SCALE:
-            raise ConfigurationError(f"{float(scale):g} given; at most {MAX_SCALE} is possible", field="noise_scale")
+            raise ConfigurationError(f"{float(scale):g} given; it must be at most {MAX_SCALE}", field="noise_scale")
         if shares < 1:
             raise ConfigurationError(f"{shares} given; at least 1 is needed", field="shares")
         self._scale, self._shares = scale, shares
@@ -182,7 +182,9 @@ def check_gaussian_sum(*, members: int, largest: int, variance: int) -> None:
             field="epsilon",
         )
     if members * largest + 40 * math.sqrt(members * variance) >= 1 << 31:
-        raise ConfigurationError(f"{members} given; their sum can exceed 32 bits, so use fewer", field="members")
+        raise ConfigurationError(
+            f"{members} given; their sum can exceed 32 bits, so use fewer members", field="members"
+        )
 
 
 @lru_cache(maxsize=256)

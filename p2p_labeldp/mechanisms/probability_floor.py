@@ -29,7 +29,7 @@ def floor_of(floor: float | Fraction, num_classes: int) -> Fraction:
     most = Fraction(1, num_classes) if isinstance(floor, Fraction) else 1 / num_classes
     if isinstance(floor, bool) or not 0 <= floor <= most:  # NaN compares false
         raise ConfigurationError(
-            f"{floor} given; 0 to 1/{num_classes} is possible with {num_classes} classes", field="floor"
+            f"{floor} given; it must be from 0 to 1/{num_classes} with {num_classes} classes", field="floor"
         )
     exact = floor if isinstance(floor, Fraction) else Fraction(repr(float(floor)))
     return min(exact, Fraction(1, num_classes))

@@ -54,7 +54,7 @@ def check_flip_probability(flip_probability: float, num_classes: int = 2) -> flo
     largest = largest_flip(num_classes)
     if isinstance(flip_probability, bool) or not 0 <= flip_probability <= largest:  # NaN compares false
         raise ConfigurationError(
-            f"{flip_probability} given; 0 to {largest:.6g} is possible with {num_classes} classes",
+            f"{flip_probability} given; it must be from 0 to {largest:.6g} with {num_classes} classes",
             field="flip_probability",
         )
     return float(flip_probability)
@@ -83,7 +83,7 @@ def flip(label: int, word: int, threshold: int, num_classes: int = 2) -> int:
         ``label`` if ``word >= threshold``. The smaller values of ``word`` are split evenly among the other labels.
     """
     if not 0 <= label < num_classes:
-        raise ConfigurationError(f"{label} given; 0 to {num_classes - 1} are possible", field="label")
+        raise ConfigurationError(f"{label} given; it must be from 0 to {num_classes - 1}", field="label")
     if word >= threshold:
         return label
     other = word // (threshold // (num_classes - 1))

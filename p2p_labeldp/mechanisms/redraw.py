@@ -78,7 +78,7 @@ class Redraw:
         check_redraw(self.redraw_probability)
         check_classes(len(self.distribution))
         if min(self.distribution) < 0 or sum(self.distribution) != 1:
-            raise ConfigurationError("probabilities of at least 0 that sum to 1 are needed", field="distribution")
+            raise ConfigurationError("the probabilities must be at least 0 and sum to 1", field="distribution")
         share = Fraction(self.redraw_probability)
         outputs, last, end = [], [], 0
         for label, probability in enumerate(self.distribution):

@@ -32,7 +32,7 @@ def mate_index(word: int, size: int) -> int:
         An index from 0 to size - 1.
     """
     if not 1 <= size < MAX_SIZE:
-        raise ConfigurationError(f"{size} given; 1 to 2^32 - 1 are possible", field="cluster size")
+        raise ConfigurationError(f"{size} given; it must be from 1 to 2^32 - 1", field="cluster size")
     return word * size >> 64
 
 

@@ -18,7 +18,7 @@ import msgspec
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import ConfigurationError, ProtocolError
+from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause
 from p2p_labeldp.events import Event, Traffic
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http import HttpClient, Rate
@@ -229,7 +229,7 @@ def check_proposal(proposal: Proposal, *, terms: RoundParameters, keys: Keys) ->
     try:
         manifest = manifests.open_manifest(proposal.envelope, keys=keys, learner=keys.peer_id).manifest
     except ProtocolError as exc:
-        about = getattr(exc, "detail", "") or exc
+        about = cause(exc)
         raise ConfigurationError(f"this learner did not sign the manifest: {about}", field="--manifest") from exc
     compared = [name for name in terms.__struct_fields__ if name != "quorum"]  # earlier versions had none
     differing = [name for name in compared if getattr(manifest, name) != getattr(terms, name)]

@@ -38,7 +38,7 @@ class Metrics:
         self._ended = counter("rounds_ended", "Rounds that ended, by outcome and reason.", "outcome", "reason")
         self._rejected = counter("messages_rejected", "Signed messages that the round refused.")
         self._accepted = counter("reports_accepted", "Reports that the learner accepted.")
-        self._records = gauge("directory_records", "Peer records known, the own one included.")
+        self._records = gauge("directory_records", "Peer records known, including this peer's own.")
         self._requests = gauge("requests_sent", "Requests sent.")
         self._bytes = gauge("request_bytes_sent", "Bytes of the bodies of requests sent.")
 
@@ -94,7 +94,7 @@ class Operator:
         try:
             self._listener = await asyncio.get_running_loop().create_server(self._web, host, port)
         except OSError as error:
-            raise ConfigurationError(f"{host}:{port} can't be listened on: {error}", field="--operator") from error
+            raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="--operator") from error
         return int(self._listener.sockets[0].getsockname()[1])
 
     async def close(self) -> None:

@@ -12,7 +12,7 @@ from typing import Protocol, TypeVar
 
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError
+from p2p_labeldp.errors import ConfigurationError, LabelDPError, PrivacyError, ProtocolError, cause
 from p2p_labeldp.events import Ended, Event, Listening, Outcome, Reason, Rejected, Traffic
 from p2p_labeldp.network.host import FIRST_ANSWER_SECONDS, Host, Sink, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
@@ -170,7 +170,7 @@ async def _take_part(
         try:
             opened = open_manifest(reply.manifest, keys=setup.keys, learner=setup.learner.peer_id)
         except ProtocolError as exc:  # the learner sent it: the response is signed
-            sink(Rejected(peer=setup.name, about=f"policy: manifest: {getattr(exc, 'detail', '') or exc}"))
+            sink(Rejected(peer=setup.name, about=f"policy: manifest: {cause(exc)}"))
             return Outcome.REFUSED, Reason.POLICY
         peer = setup.peer(opened)
         host.start(peer, elapsed=scout.elapsed(reply, opened.manifest))

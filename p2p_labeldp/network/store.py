@@ -142,7 +142,9 @@ class Store:
         [tables] = db.execute("SELECT count(*) FROM sqlite_master").fetchone()
         empty = not tables  # the file is new, or its creation was interrupted
         if db.execute("PRAGMA application_id").fetchone()[0] != (0 if empty else APPLICATION_ID):
-            raise ConfigurationError(f"{str(self.path)!r} is a database of another program", field="--state")
+            raise ConfigurationError(
+                f"{str(self.path)!r} is a database of another program; choose another file", field="--state"
+            )
         db.execute("PRAGMA journal_mode=WAL")
         db.execute("PRAGMA synchronous=FULL")
         db.execute("PRAGMA secure_delete=ON")
@@ -150,7 +152,8 @@ class Store:
             version = db.execute("PRAGMA user_version").fetchone()[0]
             if version > SCHEMA_VERSION:
                 raise ConfigurationError(
-                    f"{str(self.path)!r} has version {version}; this program reads versions up to {SCHEMA_VERSION}",
+                    f"{str(self.path)!r} has version {version}; this program reads versions up to {SCHEMA_VERSION}; "
+                    "update p2p-labeldp",
                     field="--state",
                 )
             for script in _MIGRATIONS[version:]:
@@ -162,7 +165,10 @@ class Store:
                 db.execute(f"PRAGMA application_id={APPLICATION_ID}")
             owner, state_id = db.execute("SELECT peer_id, state_id FROM owner").fetchone()
             if owner != peer_id:
-                raise ConfigurationError(f"{str(self.path)!r} is the state file of peer {owner[:16]}", field="--state")
+                raise ConfigurationError(
+                    f"{str(self.path)!r} is the state file of peer {owner[:16]}; each key needs its own state file",
+                    field="--state",
+                )
         db.execute("PRAGMA wal_checkpoint(TRUNCATE)")  # ``read_receipt`` cannot see the write-ahead log
         return str(state_id)
 

@@ -57,7 +57,7 @@ def authority(host: str, port: int) -> str:
             to 65535.
     """
     if isinstance(port, bool) or not 1 <= port <= 65535:
-        raise ConfigurationError(f"port {port} given; 1 to 65535 are possible", field="address")
+        raise ConfigurationError(f"port {port} given; it must be from 1 to 65535", field="address")
     if len(host) > MAX_HOST_LENGTH or not _NAME.fullmatch(host) or _DIGITS.fullmatch(host):
         host = _ip(host)
     return host if port == 80 else f"{host}:{port}"
@@ -91,7 +91,7 @@ def parse_address(text: str) -> tuple[bytes, str, int]:
     match = _ADDRESS.fullmatch(text)
     if match is None:
         raise ConfigurationError(
-            f"{text[:200]!r} given; id@host:port is needed, the id {2 * ID_BYTES} hex digits", field="address"
+            f"{text[:200]!r} given; id@host:port is needed, with an id of {2 * ID_BYTES} hex digits", field="address"
         )
     host, port = match[2] or match[3], int(match[4])
     authority(host, port)
@@ -107,7 +107,7 @@ def parse_place(text: str, *, field: str = "address") -> tuple[str, int]:
     host, colon, port = text.rpartition(":")
     host = host.removeprefix("[").removesuffix("]")
     if not colon or not host or not port.isascii() or not port.isdigit() or not 1 <= int(port) <= 65535:
-        raise ConfigurationError(f"{text[:200]!r} given; host:port is needed, the port 1 to 65535", field=field)
+        raise ConfigurationError(f"{text[:200]!r} given; host:port is needed, with a port from 1 to 65535", field=field)
     authority(host, int(port))
     return host, int(port)
 

@@ -71,7 +71,7 @@ def check(enrolment: bytes, *, peer_id: bytes, enrolment_key: bytes, keys: KeyRi
         raise NotAdmitted("not admitted: no enrolment")
     signer, enrolled = signer_of(enrolment, keys)
     if signer != enrolment_key:
-        raise NotAdmitted("not admitted: the enrolment is signed with another key than the round's enrolment key")
+        raise NotAdmitted("not admitted: the enrolment is not signed with the round's enrolment key")
     if enrolled != peer_id:
         raise NotAdmitted("not admitted: the enrolment is for another peer")
 

@@ -170,4 +170,4 @@ def after(event: str, *, state: State, table: Mapping[tuple[State, str], State])
     try:
         return table[state, event]
     except KeyError:
-        raise LocalProtocolError(f"{event} while {state.name}") from None
+        raise LocalProtocolError(f"{event} is not allowed in the state {state.name}") from None

@@ -140,7 +140,7 @@ def open_manifest(envelope: bytes, *, keys: KeyRing, learner: bytes) -> OpenedMa
     """
     signed = keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES)
     if signed.peer_id != learner:
-        raise AuthenticationFailed("the manifest is signed by another key than the learner's")
+        raise AuthenticationFailed("the manifest is not signed by the learner")
     try:
         manifest = decode_payload(signed.payload, _decoder)
         clustering = Clustering.from_payload(manifest.clustering)

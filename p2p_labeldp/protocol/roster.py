@@ -181,7 +181,7 @@ def _opened(envelope: bytes, learner: bytes, verify: Callable[..., Signed]) -> O
     """Verifies and decodes a roster, once for all members in a process."""
     signed = verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES)
     if signed.peer_id != learner:
-        raise AuthenticationFailed("the roster is signed by another key than the learner's")
+        raise AuthenticationFailed("the roster is not signed by the learner")
     return _read(envelope, signed)
 
 
@@ -241,7 +241,7 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
     if roster.delta != planning.roster_delta(size):
         raise PrivacyError("the roster's delta is not 1/s^2")
     if roster.holding_minimum != planning.holding_minimum(size, terms.tolerated_loss):
-        raise PrivacyError("the roster's holding minimum does not fit its size")
+        raise PrivacyError("the roster's minimum number of members that must hold an answer is wrong for its size")
     if terms.flip_probability is not None:
         if roster.flip_probability != terms.flip_probability:
             raise PrivacyError("the roster's flip probability is not the manifest's")

@@ -82,7 +82,7 @@ def open_timetable(envelope: bytes, *, keys: KeyRing, opened: OpenedManifest) ->
     """
     signed = keys.verify(KIND, envelope, max_bytes=MAX_RECORD_BYTES)
     if signed.peer_id != opened.learner:
-        raise AuthenticationFailed("the timetable is signed by another key than the learner's")
+        raise AuthenticationFailed("the timetable is not signed by the learner")
     try:
         found = decode_payload(signed.payload, _decoder)
     except ConfigurationError as exc:

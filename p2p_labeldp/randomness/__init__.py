@@ -78,7 +78,7 @@ class Stream(IntEnum):
 def check_seed(seed: int) -> int:
     """Returns ``seed`` if it is between 0 and 2^64 - 1."""
     if not 0 <= seed <= MAX_SEED:
-        raise ConfigurationError(f"{seed} given; 0 to 2^64 - 1 are possible", field="seed")
+        raise ConfigurationError(f"{seed} given; it must be from 0 to 2^64 - 1", field="seed")
     return seed
 
 
@@ -89,7 +89,7 @@ def word(seed: int, stream: int, ordinal: int, index: int) -> int:
         LocalProtocolError: ``index`` is not 0 to 3; a fifth word would belong to the next peer.
     """
     if not 0 <= index < WORDS_PER_PEER:
-        raise LocalProtocolError(f"word {index} of a peer does not exist: it has {WORDS_PER_PEER}")
+        raise LocalProtocolError(f"random word {index} was requested, but each peer has only {WORDS_PER_PEER}")
     return int(_words_of(seed, stream, ordinal)[index])
 
 

@@ -99,7 +99,7 @@ def parse_adversary(text: str) -> Adversary:
             for name in names.split(","):
                 mates.add(int(name) if name.isdecimal() and len(name) < 2 * events.SHORT_ID else name.lower())
         else:
-            raise ConfigurationError(f"{text!r} given; {PARTIES} is possible", field="--as")
+            raise ConfigurationError(f"{text!r} given; it must be {PARTIES}", field="--as")
     return Adversary(learner=learner, mates=frozenset(mates), observer=observer)
 
 

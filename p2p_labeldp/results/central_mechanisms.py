@@ -41,7 +41,7 @@ def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
         return NoPrivacy(num_classes=num_classes)
     if chosen.kind == "masked_feature_sums":
         raise ConfigurationError(
-            f"{chosen.kind!r} given; it needs features, so use run or simulate", field="mechanism.kind"
+            f"{chosen.kind!r} given; this mechanism needs features, so use `run` or simulate()", field="mechanism.kind"
         )
     assert chosen.target_epsilon is not None  # these kinds cannot have a flip probability
     try:

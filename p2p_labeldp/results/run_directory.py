@@ -101,7 +101,9 @@ def claimed(path: str | Path) -> Iterator[RunDirectory]:
         raise ConfigurationError(f"{str(path)!r} given, but it is not a directory", field="--out") from exc
     except BlockingIOError as exc:
         os.close(claim)
-        raise ConfigurationError(f"{str(path)!r} given, but another run uses it", field="--out") from exc
+        raise ConfigurationError(
+            f"{str(path)!r} given, but another run uses it; choose another directory", field="--out"
+        ) from exc
     except OSError as exc:
         raise ConfigurationError(f"{str(path)!r} cannot be written: {exc.strerror}", field="--out") from exc
     except ValueError as exc:  # a path with a null character

@@ -77,7 +77,7 @@ def text_of(file: str | Path, field: str) -> str:
         why = getattr(exc, "strerror", "no UTF-8 text")
         raise ConfigurationError(f"{str(file)!r} can't be read: {why}", field=field) from exc
     if len(text) > MAX_BYTES:
-        raise ConfigurationError(f"{str(file)!r} is too long; {MAX_BYTES} characters are possible", field=field)
+        raise ConfigurationError(f"{str(file)!r} is too long; the maximum is {MAX_BYTES} characters", field=field)
     return text
 
 
@@ -116,7 +116,8 @@ def opened(text: str) -> Invitation:
     more = tree.pop("added", {})
     if isinstance(more, dict) and (protocol := more.get("protocol")) != PROTOCOL:
         raise ConfigurationError(
-            f"protocol {reprlib.repr(protocol)} given; this version has {PROTOCOL}, install the office's version",
+            f"protocol {reprlib.repr(protocol)} given; this program uses protocol {PROTOCOL}; install the version "
+            "that the study office uses",
             field=FIELD,
         )
     study, added = _converted(tree, Study), _converted(more, Added)

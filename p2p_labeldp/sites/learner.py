@@ -87,7 +87,10 @@ class Learner:
             agreed = opening.verify(before.opening, self.lobby.sites, keys)
             self.round, self.lobby.last = LearnerRound(before.opening, agreed, keys, store), agreed.line_up
         elif any(isinstance(event, Accepted) or not before.sites for event in store.facts()):
-            raise ConfigurationError(f"{str(store.path)!r} holds another round; finish that first", field="--state")
+            raise ConfigurationError(
+                f"{str(store.path)!r} holds another round; finish that round first, or use another state file",
+                field="--state",
+            )
         if before.void:
             self.lobby.repeat(time.time())
 
@@ -200,7 +203,7 @@ class Learner:
                 self.progress.change(left=self.progress.now.left | {sender})
                 return Data()
             case _:
-                return No("not a request of this sender to the learner")
+                return No("the learner does not accept this request from this sender")
 
     def _apply(self, sender: bytes, message: Apply) -> Record:
         if open_application(message.application, self._invitation)[0] != sender:

@@ -66,7 +66,7 @@ def verify(opening: Opening, sites: SiteList, keys: Keys) -> Round:
     signed = dict(zip(line_up.rosters, opening.rosters, strict=False))
     found = [rosters.open_roster(signed[one], keys=keys, opened=opened, cluster=one).roster for one in signed]
     if not found or found != list(_rosters(line_up, opened.round_id)):
-        raise RosterMismatch("the rosters do not follow from the roll call")
+        raise RosterMismatch("the rosters do not match the sites' answers to the roll call")
     return Round(opened=opened, line_up=line_up, rosters=signed, reaches=reaches)
 
 

@@ -129,7 +129,7 @@ class SiteList:
         new = SiteList(self.invitation, envelope, found.entries)
         sites = new.sites.values()
         if [site.name for site in sites] != list(new.applications):
-            raise MalformedMessage("a site is listed twice, or under another name than its own")
+            raise MalformedMessage("a site is listed twice, or under a wrong name")
         if len(new.site_of) != sum(len(site.peers) for site in sites):
             raise MalformedMessage("a peer is listed twice")
         return new

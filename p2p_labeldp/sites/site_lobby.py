@@ -131,7 +131,7 @@ class SiteLobby:
             agreed = opening.verify(shown, state.sites, state.keys)
             me, opened = state.keys.peer_id, agreed.opened.manifest.opened
             if me not in agreed.line_up.members or abs(opened - agreed.reaches[me].at) > FRESH_SECONDS:
-                raise RosterMismatch("the round does not follow from this site's answer to a recent roll call")
+                raise RosterMismatch("the round does not match this site's answer to a recent roll call")
         except RemoteProtocolError as exc:
             raise PrivacyError(f"the learner's round is invalid: {exc}") from exc
         if (

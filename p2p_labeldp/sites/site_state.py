@@ -137,10 +137,13 @@ def opened(directory: Path, invitation: Invitation, examples: Sequence[Example])
         table = hmac.digest(derive_seed(secret, "table"), content, "sha256")
         bound = before.opening is not None or before.attempts > 0
         if bound and before.study != invitation.digest:
-            raise LabelAlreadyReleased(f"{str(directory)!r} has been in a round of another study. Labels spent")
+            raise LabelAlreadyReleased(
+                f"{str(directory)!r} was used in a round of another study, so its labels are spent"
+            )
         if bound and before.table != table:
             raise ConfigurationError(
-                "its rows have changed since they were in a round; give the same rows in the same order", field="TABLE"
+                "the rows have changed since they were used in a round; give the same rows in the same order",
+                field="TABLE",
             )
         rows = []
         for number, example in enumerate(examples, 1):

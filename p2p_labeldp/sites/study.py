@@ -128,10 +128,10 @@ class Study(Part, frozen=True, kw_only=True):
             LabelSpace(classes=self.classes)
         if not self.start.least <= self.start.enough <= len(self.sites):
             allowed = f"start.least ({self.start.least}) to the number of sites ({len(self.sites)})"
-            raise ConfigurationError(f"{self.start.enough} given; {allowed} is possible", field="start.enough")
+            raise ConfigurationError(f"{self.start.enough} given; it must be {allowed}", field="start.enough")
         if self.minimum_size > self.most_rows:
             raise ConfigurationError(
-                f"{self.minimum_size} given, but all sites have at most {self.most_rows} rows; raise max_rows",
+                f"{self.minimum_size} given, but all sites together have at most {self.most_rows} rows; raise max_rows",
                 field="clusters.minimum_size",
             )
         if self.clusters.count > 1 and self.clusters.table is None:

@@ -55,7 +55,9 @@ def examples_of(rows: Rows, study: Study, decimal: str | None = None) -> list[Ex
     if not 1 <= len(rows) <= study.max_rows:
         raise ConfigurationError(f"{len(rows)} rows given; the invitation allows 1 to {study.max_rows}", field=FIELD)
     if study.label not in rows.names:
-        raise ConfigurationError(f"the table has no column {study.label!r}; give the labels this name", field=FIELD)
+        raise ConfigurationError(
+            f"the table has no column {study.label!r}; give the label column this name", field=FIELD
+        )
     classes = {name.casefold(): index for index, name in enumerate(study.classes)}
     examples = []
     for row, features in enumerate(features_of(rows, study, decimal).tolist()):

@@ -115,7 +115,10 @@ class Accountant:
         if fresh:
             self.record(release, peers=peers)
         elif peers is not None:
-            raise ConfigurationError("given with fresh=False; the peers are those of the last release", field="peers")
+            raise ConfigurationError(
+                "given with fresh=False, which reuses the peers of the last release; leave this argument out",
+                field="peers",
+            )
         else:
             self._change(lambda history: history.with_same_flips(release))
 
@@ -386,7 +389,7 @@ def _copied(text: str) -> Accountant:
 def _numbers(values: object, name: str) -> Floats:
     found = np.asarray(values, dtype=object)
     if not all(isinstance(value, Real) and not isinstance(value, bool) for value in found.flat):
-        raise ConfigurationError(f"{reprlib.repr(values)} given; only numbers are possible", field=name)
+        raise ConfigurationError(f"{reprlib.repr(values)} given; all values must be numbers", field=name)
     return found.astype(np.float64)
 
 

@@ -50,7 +50,7 @@ def check_audited_rounds(cluster_size: int, trials: int) -> None:
         ("trials", trials, 2, MAX_TRIALS),
     ):
         if not least <= value <= most:
-            raise ConfigurationError(f"{value} given; {least} to {most} are possible", field=name)
+            raise ConfigurationError(f"{value} given; it must be from {least} to {most}", field=name)
 
 
 def in_python(text: str) -> str:

@@ -130,7 +130,7 @@ def audit(
             raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")
         return _of_mechanism(mechanism, cluster_size, trials, flip_probability, seed, at)
     if flip_probability is None:
-        raise ConfigurationError("missing; 0 to 0.5 is possible", field="flip_probability")
+        raise ConfigurationError("missing; give a number from 0 to 0.5", field="flip_probability")
     flip = check_flip_probability(flip_probability)
     if engine == "population":
         if peers is not None:
@@ -166,7 +166,7 @@ def _noisy_counts(
     group, numbers = mechanism.group(size), itertools.count()
     members = group.honest if honest is None else honest
     if not 1 <= members <= size:
-        raise ConfigurationError(f"{members} given; 1 to {size} are possible", field="honest")
+        raise ConfigurationError(f"{members} given; it must be from 1 to {size}", field="honest")
 
     def draw(true: int, rounds: int) -> npt.NDArray[np.int64]:
         number, total = next(numbers), np.full(rounds, true)

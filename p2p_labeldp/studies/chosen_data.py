@@ -26,7 +26,7 @@ def chosen_data(
         ConfigurationError: Both arrays and ``data`` are given, or neither, or the data are invalid.
     """
     if (data is None) == (X is None) or (X is None) != (y is None):
-        raise ConfigurationError("X and y are needed, or data in their place", field="X, y")
+        raise ConfigurationError("give both X and y, or the argument data instead", field="X, y")
     if data is not None:
         return configs.load(data), None
     assert y is not None

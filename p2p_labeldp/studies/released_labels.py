@@ -84,7 +84,7 @@ class ReleasedLabels:
             ConfigurationError: The metric is unknown, or the labels have no flip probability or are pure noise.
         """
         if metric != "accuracy":
-            raise ConfigurationError(f"{metric!r} given; 'accuracy' is possible", field="metric")
+            raise ConfigurationError(f"{metric!r} given; it must be 'accuracy'", field="metric")
         wrong = float(np.mean(self.flip_probability)) / (len(self.classes) - 1)
         right = 1 - float(np.mean(self.flip_probability))
         if not right > wrong:
@@ -146,7 +146,7 @@ def release_labels(
         BudgetExhausted: The accountant's budget does not allow the release. No random value was drawn.
     """
     if mechanism not in MECHANISMS:
-        raise ConfigurationError(f"{mechanism!r} given; one of {', '.join(MECHANISMS)} is possible", field="mechanism")
+        raise ConfigurationError(f"{mechanism!r} given; it must be one of {', '.join(MECHANISMS)}", field="mechanism")
     check_target(epsilon, "epsilon")
     if not isinstance(accountant, Accountant | None):
         raise ConfigurationError(f"{reprlib.repr(accountant)} given; an Accountant is needed", field="accountant")
@@ -221,7 +221,7 @@ def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArr
                 values = values.astype(present.dtype)
         labels = np.searchsorted(values, present)[labels]
     if not 2 <= values.size <= MAX_CLASSES:
-        raise ConfigurationError(f"{values.size} class given; 2 to {MAX_CLASSES} classes are possible", field="y")
+        raise ConfigurationError(f"{values.size} class given; there must be 2 to {MAX_CLASSES} classes", field="y")
     return values, labels.astype(np.int64)
 
 

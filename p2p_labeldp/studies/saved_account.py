@@ -35,5 +35,7 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
             raise ConfigurationError(f"not an account: {exc}", field="text") from exc
         counted = {index for subset in saved.together for index in subset}
         if not saved.together or counted != set(range(len(saved.releases))):
-            raise ConfigurationError("not an account: its list of releases does not match 'together'", field="text")
+            raise ConfigurationError(
+                "not an account: its list of releases does not match its field 'together'", field="text"
+            )
         return saved

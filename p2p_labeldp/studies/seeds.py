@@ -29,5 +29,5 @@ def seed_of(given: Seed, field: str = "seed") -> int | None:
     if isinstance(given, Integral) and not isinstance(given, bool) and 0 <= given < 2**64:
         return randomness.check_seed(int(given))
     raise ConfigurationError(
-        f"{given!r} given; a whole number from 0 to 2^64 - 1, a NumPy generator or None is possible", field=field
+        f"{given!r} given; it must be a whole number from 0 to 2^64 - 1, a NumPy generator or None", field=field
     )

@@ -127,7 +127,9 @@ class Simulated(Tabular):
         for view in self.result.views:
             if view.view == name:
                 return view
-        raise ConfigurationError("no cluster had enough members to take part", field="minimum_size")
+        raise ConfigurationError(
+            "no cluster had enough members to take part; use fewer clusters or a smaller minimum", field="minimum_size"
+        )
 
 
 @own_errors
@@ -172,7 +174,7 @@ def simulate(
         ConfigurationError: A value is out of range, or the data are not understood.
     """
     if labels not in ("text", "as given"):
-        raise ConfigurationError(f"{labels!r} given; 'text' or 'as given' is possible", field="labels")
+        raise ConfigurationError(f"{labels!r} given; it must be 'text' or 'as given'", field="labels")
     experiment.check_engine(engine)
     number = seed_of(seed)
     base, table = chosen_data(X, y, data, classes)

@@ -29,7 +29,7 @@ def simulate_attack(
     """
     kinds: dict[str, Any] = {"privunit2": PrivUnit2, "privunit-g": PrivUnitG, "privunit-inf": PrivUnitInfinity}
     if name not in kinds:
-        raise ConfigurationError(f"{name!r} given; one of {', '.join(kinds)} is possible", field="attack")
+        raise ConfigurationError(f"{name!r} given; it must be one of {', '.join(kinds)}", field="attack")
     if not prior:
         raise ConfigurationError(
             f"{name} given with --log-prior; the attack needs --dimension and --alpha, or --size, --members and"
@@ -41,7 +41,7 @@ def simulate_attack(
     most = MAX_WORK // (max(dimension, sets) * max(1, bound.participations))
     if trials > most:
         possible = (
-            f"1 to {most} are possible here"
+            f"it must be from 1 to {most} with these options"
             if most
             else "even 1 trial is too much work; use fewer dimensions or participations"
         )

@@ -108,7 +108,7 @@ class Prepared:
 def check_engine(engine: str) -> str:
     """Returns ``engine`` if it is one of ``ENGINES``."""
     if engine not in ENGINES:
-        raise ConfigurationError(f"{engine!r} given; one of {', '.join(ENGINES)} is allowed", field="engine")
+        raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="engine")
     return engine
 
 
@@ -142,8 +142,8 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
         model = regression.build(chosen.model, features=features, classes=len(split.label_space))
     if engine != "population" and model.dimension > MAX_DIMENSION:
         raise ConfigurationError(
-            f"{chosen.model} has {model.dimension} parameters here; peers exchange up to {MAX_DIMENSION}, the"
-            " population engine takes any number",
+            f"{chosen.model} has {model.dimension} parameters here, but peers can send at most {MAX_DIMENSION}; use a "
+            "smaller model or the population engine",
             field="updates.model",
         )
     if chosen.masked:
@@ -165,7 +165,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     for name, value in (("projection", planned.projection), ("sigma", noise.sigma)):
         if value > LARGEST_PARAMETER:  # a manifest does not accept it
             raise ConfigurationError(
-                f"the other settings result in {value:g}; at most {LARGEST_PARAMETER:g} is possible",
+                f"the other settings result in {value:g}; the maximum is {LARGEST_PARAMETER:g}",
                 field=f"updates.{name}",
             )
     with renaming_field({"sigma": "updates.sigma"}):

@@ -29,7 +29,8 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
     """
     if engine == "processes" or (engine == "virtual" and peers > MAX_GROUP):
         raise ConfigurationError(
-            f"true given; add --engine population, or --engine virtual for up to {MAX_GROUP} peers",
+            "not supported with this engine and number of peers; add --engine population, or --engine virtual for up "
+            f"to {MAX_GROUP} peers",
             field="updates.masked",
         )
     if dimension > MAX_DIMENSION:

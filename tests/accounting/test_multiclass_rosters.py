@@ -171,7 +171,7 @@ def test_rosters_accept_extreme_values():
 
 
 def test_impossible_rosters_are_refused():
-    with pytest.raises(ConfigurationError, match=r"0 to 0\.666667 is possible with 3 classes"):
+    with pytest.raises(ConfigurationError, match=r"0 to 0\.666667 with 3 classes"):
         planning.roster_profile(10, 9, 0.7, 1.0, num_classes=3)
     with pytest.raises(ConfigurationError, match="num_classes"):
         planning.plan_roster(10, 1.0, 0.05, num_classes=1)

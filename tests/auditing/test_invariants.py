@@ -118,15 +118,15 @@ def test_correct_round_violates_nothing():
         *(
             (
                 seen(commitments={0: roster(**weaker), 1: ROSTER}),
-                "0 accepted a roster with another guarantee than its size gives",
+                "0 accepted a roster whose guarantee is wrong for its size",
             )
             for weaker in ({"flip_probability": 0.05}, {"delta": 0.5}, {"holding_minimum": 1})
         ),
         (seen(known={0: frozenset({0, 1, 2})}), "0 accepted a roster that leaves out members that it knew"),
-        (seen(Committed(peer=0, cluster=0, size=3)), "0 recorded another size than that of its roster"),
+        (seen(Committed(peer=0, cluster=0, size=3)), "0 recorded a size that differs from that of its roster"),
         (
             seen(Flipped(peer=0, label_id="0", flip_probability=0.2, flipped_label=1, round_id="", roster="")),
-            "0 flipped with another probability than that of its roster",
+            "0 did not use the flip probability of its roster",
         ),
         (
             seen(Signed(peer="learner", cluster=0, size=3, flip_probability=0.1, delta=0.25, holding_minimum=2)),

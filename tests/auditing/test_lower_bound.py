@@ -89,7 +89,7 @@ def test_lower_bound_has_no_field_epsilon_and_says_what_it_is():
     assert isinstance(bound, LowerBound)
     assert not hasattr(bound, "epsilon")
     assert "at least" in str(bound)
-    assert "no guarantee" in str(bound)
+    assert "not a guarantee" in str(bound)
 
 
 @pytest.mark.parametrize(("field", "value"), [("delta", 1.0), ("delta", -0.1), ("delta", math.nan), ("delta", True)])

@@ -152,7 +152,10 @@ def test_attack_table_says_what_is_measured_and_what_is_unknown(capsys):
     ("arguments", "line"),
     [
         (["privunit2", "--dimension", "0", "--epsilon", "1"], "--dimension: 0 given"),
-        (["privunit2", "--dimension", "3", "--epsilon", "nan"], "--epsilon: nan given; at least 1e-06 and at most"),
+        (
+            ["privunit2", "--dimension", "3", "--epsilon", "nan"],
+            "--epsilon: nan given; it must be at least 1e-06 and at most",
+        ),
         (["privunit2", "--dimension", "3", "--epsilon", "-1"], "--epsilon: -1.0 given"),
         (["privunit2", "--dimension", "3", "--epsilon", "1e6"], "--epsilon: 1000000.0 given"),
         (["privunit2", "--dimension", "3", "--epsilon", "1", "--calibration", "best"], "--calibration: 'best' given"),
@@ -174,11 +177,14 @@ def test_attack_table_says_what_is_measured_and_what_is_unknown(capsys):
         (["reconstruction", "--dimension", "5", "--epsilon", "1"], "--alpha: missing; --dimension needs it too"),
         (["reconstruction", "--dimension", "5", "--alpha", "nan", "--epsilon", "1"], "--alpha: nan given"),
         (["reconstruction", "--size", "5", "--members", "9", "--wrong", "0", "--epsilon", "1"], "--members: 9 given"),
-        ([*SPHERE[1:], "--attack", "gauss"], "--attack: 'gauss' given; one of privunit2, privunit-g, privunit-inf"),
+        (
+            [*SPHERE[1:], "--attack", "gauss"],
+            "--attack: 'gauss' given; it must be one of privunit2, privunit-g, privunit-inf",
+        ),
         ([*SPHERE[1:], "--attack", "privunit2", "--trials", "0"], "--trials: 0 given"),
         (
             [*SPHERE[1:], "--attack", "privunit2", "--trials", "100000000"],
-            "--trials: 100000000 given; 1 to 50000000 are",
+            "--trials: 100000000 given; it must be from 1 to 50000000",
         ),
         ([*SPHERE[1:], "--attack", "privunit2", "--seed", "-1"], "--seed: -1 given"),
         ([*SPHERE[1:], "--attack", "privunit2", "--participations", "0"], "--participations: 0 given"),

@@ -68,7 +68,7 @@ def test_number_of_clusters_can_be_given(people, capsys):
     ("arguments", "line"),
     [
         *MISTAKES,
-        ((*NAMED, "--trials", "1"), "--trials: 1 given; 2 to 1000 are possible"),
+        ((*NAMED, "--trials", "1"), "--trials: 1 given; it must be from 2 to 1000"),
         ((*NAMED, "--seed", "-1"), "--seed: -1 given"),
         ((*NAMED, "--set", "mechanism.kind=none"), "mechanism.kind: given, but a comparison runs all mechanisms"),
         (("nosuch",), "configuration: 'nosuch' given; the known names are"),

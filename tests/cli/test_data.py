@@ -59,7 +59,7 @@ def test_fetch_prints_its_source_and_the_reason_of_a_failure(capsys, tiny):
     assert out == ""
     assert err.splitlines() == [
         f"{source}t10k-labels-idx1-ubyte.gz",
-        f"p2p-labeldp: {source}t10k-labels-idx1-ubyte.gz can't be downloaded: ConnectionError",
+        f"p2p-labeldp: {source}t10k-labels-idx1-ubyte.gz: can't be downloaded: ConnectionError",
     ]
 
 
@@ -71,7 +71,7 @@ def test_fetch_of_existing_files_writes_nothing(capsys, tiny):
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
-        (["check", "nosuch"], "data.name: 'nosuch' given; one of mnist, fashion-mnist, cifar-10 is possible"),
+        (["check", "nosuch"], "data.name: 'nosuch' given; it must be one of mnist, fashion-mnist, cifar-10"),
         (["fetch", "nosuch"], "data.name: 'nosuch' given"),
         (["fetch", "mnist", "--source", "ftp://x/"], "--source: 'ftp://x/' given"),
         (["fetch", "mnist", "--source", "http://x"], "--source: 'http://x' given"),

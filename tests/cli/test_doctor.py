@@ -33,7 +33,7 @@ def test_exit_status_says_whether_so_many_peers_can_run(room_for_fifty, capsys, 
     assert main(["doctor", "--peers", str(peers)]) == status
     out, err = capsys.readouterr()
     assert "largest      50 peers, limited by memory" in out
-    assert err == ("p2p-labeldp: 51 peers can't run here: memory for 50\n" if status else "")
+    assert err == ("p2p-labeldp: 51 peers can't run here: the limit on memory allows 50\n" if status else "")
 
 
 def test_every_resource_has_a_line(capsys):

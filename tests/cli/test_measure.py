@@ -73,7 +73,7 @@ def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     [
         (["--sizes", "8,x"], "--sizes: '8,x' given; whole numbers"),
         (["--sizes", ""], "--sizes: '' given; whole numbers"),
-        (["--sizes", "1"], "--sizes: 1 given; 2 to 1000000"),
+        (["--sizes", "1"], "--sizes: 1 given; each size must be from 2 to 1000000"),
         (["--trials", "1"], "--trials: 1 given"),
         (["--jobs", "0"], "--jobs: 0 given"),
         (["--seed", "-1"], "--seed: -1 given"),

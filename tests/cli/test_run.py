@@ -138,7 +138,7 @@ def test_central_mechanisms_run_from_the_command_line(capsys):
     arguments = ["run", "--engine", "virtual", *SMALL, "--set", "mechanism.kind=uniform_rr"]
     assert main(arguments) == 2
     err = capsys.readouterr().err
-    assert err.startswith("p2p-labeldp: mechanism.kind: 'uniform_rr' given; peers run 'resampling'")
+    assert err.startswith("p2p-labeldp: mechanism.kind: 'uniform_rr' given; peers run only 'resampling'")
     assert err.count("\n") == 1
 
 

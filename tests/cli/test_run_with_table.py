@@ -143,7 +143,7 @@ def test_column_that_reveals_the_label_is_named_only_on_the_screen(capsys, tmp_p
     csv = write(tmp_path / "t.csv", rows, header="age,bmi,sex,code,outcome")
     arguments = ("--csv", csv, "--label", "outcome", "--engine", "population")
     err = told(capsys, *arguments).err
-    assert f"{table_notes.LOCAL}: 'code=B' alone tells the label of 100% of the rows" in err
+    assert f"{table_notes.LOCAL}: 'code=B' alone reveals the label of 100% of the rows" in err
     assert not any("tells the label of" in note for note in result(capsys, *arguments)["notes"])
     assert "tells the label" not in told(capsys, *arguments, "--leave-out", "code").err
 
@@ -161,7 +161,7 @@ def test_central_mechanisms_accept_a_table_only_on_the_population_engine(capsys,
     said = result(capsys, *asked, "--engine", "population", "--epsilon", "2")
     assert (said["seed"], said["views"][0]["delta"]) == (None, 0.0)
     assert main(["run", *asked, "--engine", "virtual", "--quiet"]) == 2
-    assert "mechanism.kind: 'uniform_rr' given; peers run 'resampling'" in capsys.readouterr().err
+    assert "mechanism.kind: 'uniform_rr' given; peers run only 'resampling'" in capsys.readouterr().err
 
 
 def test_configuration_can_name_a_table(capsys, tmp_path, csv, monkeypatch):
@@ -251,7 +251,7 @@ def test_examples_of_a_table_are_the_rows_that_its_learner_clusters(capsys, tmp_
     [
         (
             ["--count", "10000"],
-            "--count: 10000 given; 2 to 455 are possible, one for each training row of breast-cancer",
+            "--count: 10000 given; it must be from 2 to 455, the number of training rows of breast-cancer",
         ),
         (["irises"], "NAME: 'irises' given"),
         (["--csv", "people.csv", "--label", "outcom"], "--label: no column 'outcom'"),
@@ -283,7 +283,7 @@ def test_examples_are_readable_only_by_their_owner_and_never_overwritten(capsys,
     capsys.readouterr()
     assert main(["examples", "--csv", csv, "--label", "outcome", "--out", str(made)]) == 2
     err = capsys.readouterr().err
-    assert err == f"p2p-labeldp: --out: '{made / '1.json'}' exists already; a new directory is needed\n"
+    assert err == f"p2p-labeldp: --out: '{made / '1.json'}' exists already; choose a new directory\n"
     assert (made / "1.json").read_text() == "mine"
     assert not (made / "0.json").exists()
 

@@ -79,7 +79,7 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
         (shard_of(peer={"key": "5e5e"}), "the key of a peer is invalid"),
         (
             shard_of(peer={"example": {"features": [1.0], "label": "healthy"}}),
-            "the label of a peer is none of malignant, benign",
+            "it must be one of malignant, benign",
         ),
         (shard_of(limits={"max_epsilon": -1}), "--max-epsilon: -1"),
         (shard_of(learner="nobody"), "id@host:port is needed"),

@@ -146,13 +146,13 @@ def test_value_out_of_range_is_refused_with_the_range(key, good, bad):
     for value in bad:
         text = complaint(BASE, [f"{key}={value}"])
         assert text.startswith(f"{key}: ")
-        assert text.endswith(("is allowed", "is needed"))
+        assert "; it must be " in text or text.endswith("is needed")
 
 
 def test_values_created_in_python_are_checked_too():
     assert Data(name="x", test_share=0.5).test_share == 0.5
     with pytest.raises(
-        ConfigurationError, match=r"^data\.test_share: nan given; a number above 0 and below 1 is allowed$"
+        ConfigurationError, match=r"^data\.test_share: nan given; it must be a number above 0 and below 1$"
     ):
         Data(name="x", test_share=float("nan"))
 
@@ -211,7 +211,7 @@ def test_overrides_are_read_as_toml_or_plain_text():
 
 
 def test_wrong_types_of_sections_are_refused():
-    assert complaint({"clusters": 5}).endswith("clusters: 5 given; a table of count, minimum_size is allowed")
+    assert complaint({"clusters": 5}).endswith("clusters: 5 given; it must be a table of count, minimum_size")
     assert complaint({}) == "data: missing; it has no default"
     assert complaint({"data": {"peers": 5}}) == "data.name: neither given; one of data.name and data.csv is needed"
 
@@ -253,6 +253,4 @@ def test_users_table_replaces_a_name_and_needs_a_label():
         == "data.label: data.csv needs data.label, and data.label needs data.csv; give both or neither"
     )
     assert complaint({"data": {"name": "digits", "label": "ill"}}).startswith("data.label: ")
-    assert complaint({"data": {**own, "classes": "no"}}).endswith(
-        "a list of texts that are not empty, or none, is allowed"
-    )
+    assert complaint({"data": {**own, "classes": "no"}}).endswith("a list of texts that are not empty, or none")

@@ -163,9 +163,9 @@ def test_a_clustering_is_read_only():
 @pytest.mark.parametrize(
     ("count", "minimum_size", "line"),
     [
-        (21, 2, "clusters.count: 21 given; 1 to 20 are possible with 20 rows"),
-        (0, 2, "clusters.count: 0 given; 1 to 20 are possible with 20 rows"),
-        (2, 21, "clusters.minimum_size: 21 given; 1 to 20 are possible with 20 rows"),
+        (21, 2, "clusters.count: 21 given; it must be from 1 to 20, the number of rows"),
+        (0, 2, "clusters.count: 0 given; it must be from 1 to 20, the number of rows"),
+        (2, 21, "clusters.minimum_size: 21 given; it must be from 1 to 20, the number of rows"),
     ],
 )
 def test_impossible_sizes_are_refused(count, minimum_size, line):

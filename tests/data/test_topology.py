@@ -138,10 +138,15 @@ def test_unreadable_file_is_refused(tmp_path):
 
 def test_parameters_out_of_range_are_refused():
     for kind, size, degree, line in (
-        ("mesh", 4, 2, "topology.kind: 'mesh' given; one of"),
+        ("mesh", 4, 2, "topology.kind: 'mesh' given; it must be one of"),
         ("ring", 1, 2, "data.peers: 1 given; at least 2"),
-        ("random_regular", 4, 0, "topology.degree: 0 given; 1 to 3"),
-        ("random_regular", 10, 1, "topology.degree: 1 given for 10 peers, whose graph would not be connected; 2 to 9"),
+        ("random_regular", 4, 0, "topology.degree: 0 given; it must be from 1 to 3"),
+        (
+            "random_regular",
+            10,
+            1,
+            "topology.degree: 1 given for 10 peers, whose graph would not be connected; the degree must be",
+        ),
     ):
         with pytest.raises(ConfigurationError) as caught:
             neighbours(kind, size, degree=degree, seed=0)

@@ -156,9 +156,9 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
     ("platform", "arguments", "message"),
     [
         ("compose", ["--peers", "1"], "--peers: 1 given; at least 2 are needed"),
-        ("compose", ["--peers", "30", "--shards", "31"], "--shards: 31 given; 1 to 30"),
-        ("compose", ["--peers", "1100"], "--shards (not given, so --peers): 1100 given; at most 1022 are possible"),
-        ("compose", ["--peers", "101", "--memory", "99999"], "at most 99 are possible"),
+        ("compose", ["--peers", "30", "--shards", "31"], "--shards: 31 given; it must be from 1 to 30"),
+        ("compose", ["--peers", "1100"], "--shards (not given, so --peers): 1100 given; it must be at most 1022"),
+        ("compose", ["--peers", "101", "--memory", "99999"], "it must be at most 99"),
         ("compose", ["--peers", "40", "--memory", "2000"], "41 containers need 2240 MiB, and 2000 MiB are available"),
         ("compose", ["--peers", "40", "--subnet", "10.9.0.0/27"], "it has 29 free addresses, and 41 are needed"),
         ("compose", ["--peers", "40", "--subnet", "10.9.0.1/27"], "--subnet: '10.9.0.1/27' given"),
@@ -169,7 +169,7 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
         (
             "compose",
             ["--peers", "60", "--set", "data.name=iris", "--set", "data.test_share=0.7"],
-            "--peers: 60 given; 2 to 45",
+            "--peers: 60 given; it must be from 2 to 45",
         ),
         ("k8s", ["--peers", "200000", "--shards", "100001"], "an Indexed Job can have at most 100000"),
     ],

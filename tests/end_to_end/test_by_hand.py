@@ -93,7 +93,7 @@ def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, kind):
     assert not round_key.exists()
     if signed_before:
         assert main(serve) == 2  # the round's key is deleted, so no report can be decrypted again
-        assert "a manifest is for one round" in capsys.readouterr().err
+        assert "each manifest works for only one round" in capsys.readouterr().err
     assert [one["outcome"] for one in ended] == ["reported"] * 3
     assert [one["peer"] for one in ended] == ids
     assert result["outcomes"] == {"reported": 3}
@@ -221,7 +221,7 @@ def test_restarted_learner_has_every_report(tmp_path, capsys):
         for process in running:
             process.kill()
             process.communicate()
-    assert "it goes on with the round that it was in" in told
+    assert "it resumes its interrupted round" in told
     assert "peers can join" not in told
     assert [one["outcome"] for one in ended] == ["reported"] * 3
     assert result["outcomes"] == {"reported": 3}
@@ -289,8 +289,8 @@ LEARNER = "0" * 64 + "@127.0.0.1:7800"
         ({"--contact": "x@y"}, "--contact: 'x@y' given; id@host:port is needed"),
         ({"--listen": "7801"}, "--listen: '7801' given; host:port is needed"),
         ({"--key": "none.key"}, "--key: 'none.key' can't be read"),
-        ({"--classes": "ill"}, "--classes: 1 classes given; 2 to 256 are possible"),
-        ({"--classes": "a,b"}, "is none of a, b"),
+        ({"--classes": "ill"}, "--classes: 1 classes given; there must be 2 to 256"),
+        ({"--classes": "a,b"}, "it must be one of a, b"),
         ({"example": "none.json"}, "EXAMPLE: 'none.json' can't be read"),
     ],
 )

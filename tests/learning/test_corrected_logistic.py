@@ -67,7 +67,7 @@ def test_classes_may_be_names_in_any_order():
     assert model.classes_.tolist() == ["yes", "no"]
     assert model.score(X, names) > 0.9
     assert (model.predict(X) == CorrectedLogisticRegression().fit(X, names).predict(X)).all()
-    with pytest.raises(ValueError, match="none of the classes"):
+    with pytest.raises(ValueError, match="not one of the classes"):
         CorrectedLogisticRegression(classes=("yes", "maybe")).fit(X, names)
 
 

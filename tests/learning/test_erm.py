@@ -87,10 +87,15 @@ def test_the_majority_is_that_of_the_training_labels():
 @pytest.mark.parametrize(
     ("name", "features", "labels", "line"),
     [
-        ("perceptron", np.ones((2, 1)), np.array([0, 1]), "learner.model: 'perceptron' given; one of logistic"),
-        ("naive_bayes", np.ones((2, 1)), np.array([0, 2]), "labels: indices 0 to 1 are needed"),
-        ("naive_bayes", np.ones((2, 1)), np.array([-1, 1]), "labels: indices 0 to 1 are needed"),
-        ("naive_bayes", np.ones((2, 1)), np.array([0.0, 1.0]), "labels: indices 0 to 1 are needed"),
+        (
+            "perceptron",
+            np.ones((2, 1)),
+            np.array([0, 1]),
+            "learner.model: 'perceptron' given; it must be one of logistic",
+        ),
+        ("naive_bayes", np.ones((2, 1)), np.array([0, 2]), "labels: each label must be a class index from 0 to 1"),
+        ("naive_bayes", np.ones((2, 1)), np.array([-1, 1]), "labels: each label must be a class index from 0 to 1"),
+        ("naive_bayes", np.ones((2, 1)), np.array([0.0, 1.0]), "labels: each label must be a class index from 0 to 1"),
         ("naive_bayes", np.ones((3, 1)), np.array([0, 1]), "labels: shapes (3, 1) and (2,) given"),
         ("naive_bayes", np.ones((0, 1)), np.array([], dtype=int), "labels: shapes (0, 1) and (0,) given"),
         ("naive_bayes", np.ones(2), np.array([0, 1]), "labels: shapes (2,) and (2,) given"),

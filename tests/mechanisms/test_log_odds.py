@@ -73,7 +73,7 @@ def test_log_expm1_keeps_its_digits_at_both_ends():
 def test_epsilons_outside_the_tested_range_are_refused(epsilon):
     assert check_epsilon(1e-6) == 1e-6
     assert check_epsilon(100_000) == 1e5
-    with pytest.raises(ConfigurationError, match=r"epsilon: .* given; at least 1e-06 and at most 100000 is possible"):
+    with pytest.raises(ConfigurationError, match=r"epsilon: .* given; it must be at least 1e-06 and at most 100000"):
         check_epsilon(epsilon)
 
 

@@ -29,7 +29,7 @@ def test_quorum_of_a_group(size, colluders, quorum):
 def test_noise_is_made_for_the_members_that_are_certain():
     group = Group(50)
     assert (group.minimum, group.colluders, group.honest) == (48, 3, 45)
-    with pytest.raises(ConfigurationError, match="of 2 members, 2 are certain to be summed, and 2 of them may be mali"):
+    with pytest.raises(ConfigurationError, match="as few as 2 of 2 members, and 2 of them may be mali"):
         Group(2, 0.0, 0.9)
 
 

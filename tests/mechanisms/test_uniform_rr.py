@@ -128,7 +128,7 @@ def test_uniform_rr_has_both_interfaces():
 
 @pytest.mark.parametrize("epsilon", [0, -1, 1e-7, 701, math.nan, math.inf, True])
 def test_impossible_epsilons_are_refused(epsilon):
-    with pytest.raises(ConfigurationError, match=r"epsilon: .* at least 1e-06 and at most 700 is possible"):
+    with pytest.raises(ConfigurationError, match=r"epsilon: .* at least 1e-06 and at most 700"):
         UniformRR.calibrated(num_classes=10, epsilon=epsilon)
 
 

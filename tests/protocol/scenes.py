@@ -8,7 +8,7 @@ import msgspec
 from p2p_labeldp import events, randomness
 from p2p_labeldp.engines.interface import of_study, peer_specs
 from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
@@ -127,7 +127,7 @@ class Scene:
         try:
             opened = manifests.open_manifest(reply.manifest, keys=party.keys, learner=party.learner.peer_id)
         except ProtocolError as exc:  # as a peer process has it
-            about = f"policy: manifest: {getattr(exc, 'detail', '') or exc}"
+            about = f"policy: manifest: {cause(exc)}"
             end = events.Ended(peer=ordinal, outcome=events.Outcome.REFUSED, reason=events.Reason.POLICY)
             self.network.facts += [events.Rejected(peer=ordinal, about=about), end]
             return

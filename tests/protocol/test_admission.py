@@ -31,7 +31,7 @@ def test_an_enrolment_is_for_one_peer_by_one_key():
     assert len(made) <= admission.MAX_ENROLMENT_BYTES
     for peer_id, key, why in (
         (keys(2).peer_id, REAL.peer_id, "another peer"),
-        (keys(1).peer_id, REAL_OTHER.peer_id, "another key"),
+        (keys(1).peer_id, REAL_OTHER.peer_id, "not signed with the round's"),
     ):
         with pytest.raises(NotAdmitted) as caught:
             check(made, peer_id=peer_id, enrolment_key=key, keys=LEARNER)
@@ -89,7 +89,7 @@ def starting(*, round_key=None, pinned=None, enrolment=b"", label=0):
         (
             {"round_key": REAL, "pinned": REAL, "enrolment": enrol(keys(1).peer_id, REAL_OTHER)},
             NOT_ADMITTED,
-            "not admitted: the enrolment is signed with another key than the round's enrolment key",
+            "not admitted: the enrolment is not signed with the round's enrolment key",
         ),
         ({"round_key": REAL, "pinned": REAL, "enrolment": b"x"}, NOT_ADMITTED, "not admitted: envelope of 1 bytes"),
     ],

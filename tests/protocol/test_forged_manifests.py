@@ -98,7 +98,7 @@ def unchecked(why, monkeypatch):
 
 
 FORGERIES = {
-    "another learner key": "policy: manifest: the manifest is signed by another key than the learner's",
+    "another learner key": "policy: manifest: the manifest is not signed by the learner",
     "a minimum size of 2": "policy: minimum size 2 below 3",
     "a class left out": "policy: class 1 is 'other' instead of 'yes'",
     "one class fewer": "policy: a label space of 2 classes instead of 3",

@@ -70,7 +70,7 @@ BAD = {
     "a feature too few": made(features=(1.0,)),
     "a feature too many": made(features=(1.0, 2.0, 3.0)),
     "no features": made(features=()),
-    "a feature that is no number": made(features=(math.nan, 1.0)),
+    "a feature that is not a number": made(features=(math.nan, 1.0)),
     "an infinite feature": made(features=(1.0, -math.inf)),
     "a feature whose square overflows": made(features=(1.0, 1e200)),
     "a word for a feature": sealed(msgspec.msgpack.encode([["a", "b"], box()])),

@@ -52,10 +52,10 @@ REFUSED = {
     "with a flip too small for the target": (lambda: roster(flip_probability=0.99 * FLIP), POLICY),
     "with no flip": (lambda: roster(flip_probability=0.0), POLICY),
     "with a flip above a half": (lambda: roster(flip_probability=0.6), MISMATCH),
-    "with a flip that is no number": (lambda: roster(flip_probability=math.nan), MISMATCH),
+    "with a flip that is not a number": (lambda: roster(flip_probability=math.nan), MISMATCH),
     "with another delta": (lambda: roster(delta=1 / 16), POLICY),
     "with a smaller delta": (lambda: roster(delta=1e-9), POLICY),
-    "with a delta that is no number": (lambda: roster(delta=math.nan), POLICY),
+    "with a delta that is not a number": (lambda: roster(delta=math.nan), POLICY),
     "with a smaller holding minimum": (lambda: roster(holding_minimum=4), POLICY),
     "with a larger holding minimum": (lambda: roster(holding_minimum=6), POLICY),
     "with no holding minimum": (lambda: roster(holding_minimum=0), MISMATCH),
@@ -67,7 +67,7 @@ SAID = {
     "unsorted": "roster: its members are out of order",
     "with a flip too small for the target": "policy: the roster's flip probability is too small",
     "with another delta": "policy: the roster's delta",
-    "with a smaller holding minimum": "policy: the roster's holding minimum",
+    "with a smaller holding minimum": "policy: the roster's minimum number of members",
 }
 
 

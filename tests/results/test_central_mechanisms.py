@@ -72,7 +72,7 @@ def test_peers_run_no_central_mechanism(kind, engine):
     with pytest.raises(ConfigurationError) as caught:
         experiment.prepare(small(kind), engine=engine, seed=0)
     assert str(caught.value) == (
-        f"mechanism.kind: {kind!r} given; peers run 'resampling' and 'masked_counts'; for other kinds add --engine"
+        f"mechanism.kind: {kind!r} given; peers run only 'resampling' and 'masked_counts'; for other kinds add --engine"
         " population"
     )
     experiment.prepare(small("resampling"), engine=engine, seed=0)
@@ -85,11 +85,11 @@ def test_peers_run_no_central_mechanism(kind, engine):
         (["exchange.kind=permute"], "exchange.kind: 'permute' given with mechanism.kind 'cluster_rr'"),
         (
             ["mechanism.target_epsilon=701"],
-            "mechanism.target_epsilon: 701.0 given; at least 1e-06 and at most 700 is possible",
+            "mechanism.target_epsilon: 701.0 given; it must be at least 1e-06 and at most 700",
         ),
         (["mechanism.floor=0.6"], "mechanism.floor: 0.6 given"),
         (["mechanism.noise_share=1"], "mechanism.noise_share: 1 given"),
-        (["mechanism.kind=rr"], "mechanism.kind: 'rr' given; one of resampling, masked_counts, uniform_rr"),
+        (["mechanism.kind=rr"], "mechanism.kind: 'rr' given; it must be one of resampling, masked_counts, uniform_rr"),
     ],
 )
 def test_an_impossible_mechanism_is_refused_in_one_line(overrides, line):

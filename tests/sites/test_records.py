@@ -45,7 +45,7 @@ def test_applications_that_do_not_fit_are_not_listed(sites):
     study = sites.invitation
     for why, signed in {
         "another study": application(invited(), "Graz"),
-        "another name": application(study, "Lyon", signer="outsider"),
+        "a wrong name": application(study, "Lyon", signer="outsider"),
         "learner cannot": application(study, "Graz", signer="learner"),
         "more rows": application(study, "Graz", peers=((bytes(32), 0), (b"x" * 32, 0))),
         "peer is listed twice": application(study, "Graz", peers=sites.sites[KEYS["Lyon"].peer_id].peers),
@@ -86,7 +86,7 @@ def test_a_learner_cannot_choose_members_parameters_or_answers(sites):
     assert opening.verify(opened(true, reaches), sites, KEYS["Lyon"]).line_up.members == sites.sites.keys()
     weaker = dataclasses.replace(sites.invitation, study=msgspec.structs.replace(sites.invitation.study, epsilon=9.0))
     for why, change in {
-        "rosters do not follow": {"rosters": {0: true.rosters[0][1:]}},
+        "rosters do not match": {"rosters": {0: true.rosters[0][1:]}},
         "manifest differs": {"sites": dataclasses.replace(sites, invitation=weaker)},
     }.items():
         with pytest.raises(RosterMismatch, match=why):

@@ -95,8 +95,8 @@ def test_without_pandas_a_frame_says_what_to_install(monkeypatch):
 @pytest.mark.parametrize(
     ("arguments", "line"),
     [
-        ({}, "X, y: X and y are needed"),
-        ({"X": [[1.0]]}, "X, y: X and y are needed"),
+        ({}, "X, y: give both X and y"),
+        ({"X": [[1.0]]}, "X, y: give both X and y"),
         ({"data": "irises"}, "data: 'irises' given"),
         ({"data": "iris", "epsilon": 0}, "epsilon: 0 given"),
         ({"data": "iris", "engine": "cloud"}, "engine: 'cloud' given"),

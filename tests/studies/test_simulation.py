@@ -100,7 +100,7 @@ def test_classes_can_be_numbers():
 def test_notes_speak_of_arguments_and_not_of_options():
     features, positive = rows()
     notes = simulate(X=features, y=positive, clusters=2).result.notes
-    assert any("classes= gives them" in note for note in notes)
+    assert any("name them with classes=" in note for note in notes)
 
 
 def test_own_arrays_are_measured_and_compared():

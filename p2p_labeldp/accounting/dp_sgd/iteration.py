@@ -88,7 +88,7 @@ class Iteration:
         """
         exact = share if isinstance(share, Fraction) else Fraction(str(share))
         if not 0 < exact <= 1:
-            raise ConfigurationError(f"{share} given; above 0 and at most 1 is possible", field="share")
+            raise ConfigurationError(f"{share} given; it must be above 0 and at most 1", field="share")
         return self.epsilon_at(1 + math.floor((1 - exact) * self.steps), delta)
 
     def renyi_at(self, remaining: int, alpha: float) -> float:

@@ -144,7 +144,11 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     while at_high > epsilon:
         low, at_low, high = high, at_high, min(2 * high, MOST_NOISE)
         if low >= MOST_NOISE:
-            raise ConfigurationError(f"{epsilon} given; this delta needs a larger epsilon", field="epsilon")
+            raise ConfigurationError(
+                f"{epsilon} given; the noise cannot be calibrated to it at this delta; choose a larger epsilon or "
+                "delta",
+                field="epsilon",
+            )
         at_high = spent(high)
     while at_high < epsilon * (1 - PRECISION) and high > low * (1 + 1e-6):
         middle = math.sqrt(low * high)

@@ -43,8 +43,8 @@ def releases_of(event: Any, count: int = 1) -> list[NoisySteps | PureRelease]:
         level = math.log1p((1 - event.noise_parameter) / redrawn)
         return [PureRelease(mechanism=UNIFORM_RR, level=level, times=times)]
     raise UnsupportedComposition(
-        f"{type(event).__name__} can't be composed; Gaussian, PoissonSampled of Gaussian, Laplace and"
-        " RandomizedResponse events can, also SelfComposed and Composed ones"
+        f"{type(event).__name__} can't be composed; the supported events are Gaussian, PoissonSampled of Gaussian, "
+        "Laplace, RandomizedResponse, SelfComposed and Composed"
     )
 
 

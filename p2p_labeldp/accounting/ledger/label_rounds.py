@@ -68,13 +68,13 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
             check_count(members.size, "cluster_size")
             check_flip(members.flip_probability, self.num_classes)
         if self.exchange not in (RESAMPLE, PERMUTE):
-            raise ConfigurationError(f"{self.exchange} given; {RESAMPLE} or {PERMUTE} is possible", field="exchange")
+            raise ConfigurationError(f"{self.exchange} given; it must be {RESAMPLE} or {PERMUTE}", field="exchange")
         custom_reports = self.rounds > 1 or self.reports is not None
         tolerates_loss = any(members.holding_minimum is not None for members in self.clusters)
         if custom_reports and (self.exchange == PERMUTE or tolerates_loss):
             raise UnsupportedComposition(
-                "rounds above 1, or a value for reports, can be accounted for only if the exchange is 'resample'"
-                " and all members answer"
+                "the arguments rounds and reports are supported only if the exchange is 'resample' and all members "
+                "answer"
             )
 
     @property

@@ -47,7 +47,7 @@ def colluders_of(view: str) -> int | None:
     learner, _, number = str(view).partition("+")
     if learner != LEARNER or not number.isdecimal() or len(number) > 9:
         raise ConfigurationError(
-            f"{view!r} given; learner, learner+1 (or another number), learner+all or models is possible", field="view"
+            f"{view!r} given; it must be learner, learner+1 (or another number), learner+all or models", field="view"
         )
     return int(number)
 

@@ -201,5 +201,5 @@ def _options(*, own: bool, typed: Mapping[str, Any], overrides: Sequence[str]) -
 def separator_of(text: str | None) -> str | None:
     """Checks the option ``--separator`` and returns its character. A tab can be given as the word ``tab``."""
     if text is not None and text not in (",", ";", "|", "\t", "\\t", "tab"):
-        raise ConfigurationError(f"{text!r} given; one of , ; | tab is possible", field="--separator")
+        raise ConfigurationError(f"{text!r} given; it must be ',', ';', '|' or 'tab'", field="--separator")
     return "\t" if text in ("\\t", "tab") else text

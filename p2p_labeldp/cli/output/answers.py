@@ -74,21 +74,21 @@ def delta_of(size: int, delta: float | None) -> float:
 def check_size(size: int) -> int:
     """Checks and returns a cluster size: 1 to ``MAX_CLUSTER_SIZE``, so that accounting takes only seconds."""
     if not 1 <= size <= MAX_CLUSTER_SIZE:
-        raise ConfigurationError(f"{size} given; 1 to {MAX_CLUSTER_SIZE} are possible", field="cluster_size")
+        raise ConfigurationError(f"{size} given; it must be from 1 to {MAX_CLUSTER_SIZE}", field="cluster_size")
     return size
 
 
 def check_flip(flip: float) -> float:
     """Refuses a positive flip probability so small that products with it underflow. Checks no other limit."""
     if 0 < flip < LEAST_FLIP:
-        raise ConfigurationError(f"{flip} given; 0, or at least {LEAST_FLIP}, is possible", field="flip_probability")
+        raise ConfigurationError(f"{flip} given; it must be 0 or at least {LEAST_FLIP}", field="flip_probability")
     return flip
 
 
 def check_colluders(colluders: int, size: int) -> int:
     """Returns ``colluders`` if it is 0 to ``size`` - 1, so that a member remains to be protected. Otherwise raises."""
     if not 0 <= colluders < size:
-        raise ConfigurationError(f"{colluders} given; 0 to {size - 1} are possible", field="colluders")
+        raise ConfigurationError(f"{colluders} given; it must be from 0 to {size - 1}", field="colluders")
     return colluders
 
 

@@ -66,7 +66,7 @@ def find(name: str) -> ImageSet:
         ConfigurationError: The name is unknown.
     """
     if name not in IMAGE_SETS:
-        raise ConfigurationError(f"{name!r} given; one of {', '.join(IMAGE_SETS)} is possible", field="data.name")
+        raise ConfigurationError(f"{name!r} given; it must be one of {', '.join(IMAGE_SETS)}", field="data.name")
     return IMAGE_SETS[name]
 
 

@@ -92,7 +92,7 @@ def _from_sources(
                     written.append(Path(shutil.move(downloaded, home / name)))
                 break
             except TransportError as exc:
-                failures.append(f"{source}{name} {exc}")
+                failures.append(f"{source}{name}: {exc}")
         else:
             raise TransportError("; ".join(failures))
     return written
@@ -132,7 +132,7 @@ def _verify_checksum(file: DataFile, content: bytes) -> None:
     if hashlib.sha256(content).hexdigest() != file.sha256:
         what = "truncated" if len(content) < file.size else "altered"
         raise TransportError(
-            f"the download is {what}: {file.name} has {len(content)} bytes and not the published checksum"
+            f"the download is {what}: {file.name} has {len(content)} bytes and does not match the published checksum"
         )
 
 
@@ -151,6 +151,6 @@ def _unpacked(wanted: ImageSet, missing: list[DataFile], archive: Path, home: Pa
     except (tarfile.TarError, EOFError, zlib.error) as exc:
         raise TransportError("the download is truncated or not a valid archive") from exc
     except KeyError as exc:
-        raise TransportError(f"lacks a file: {exc.args[0]}") from exc
+        raise TransportError(f"the archive lacks a file: {exc.args[0]}") from exc
     folder.mkdir(exist_ok=True)
     return [Path(shutil.move(path, folder / path.name)) for path in ready]

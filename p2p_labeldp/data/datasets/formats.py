@@ -54,7 +54,7 @@ def cifar_batch(content: bytes, name: str, num_classes: int) -> tuple[Bytes, Byt
 
 def _checked(labels: Bytes, name: str, num_classes: int) -> Bytes:
     if labels.max() >= num_classes:
-        raise _unfit(name, f"label {labels.max()} found; 0 to {num_classes - 1} are possible")
+        raise _unfit(name, f"label {labels.max()} found; labels must be from 0 to {num_classes - 1}")
     return labels
 
 

@@ -88,8 +88,8 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
     digest = hashlib.sha256(content).hexdigest()
     if digest != file.sha256:
         detail = (
-            f"{str(path)!r} is altered: its SHA-256 is {digest[:16]}.. instead of {file.sha256[:16]}..; fetch it"
-            " again, or set data.verify = false for results that say unverified"
+            f"{str(path)!r} is altered: its SHA-256 is {digest[:16]}.. instead of {file.sha256[:16]}..; fetch it "
+            "again, or set data.verify = false, which marks the results as unverified"
         )
         return Found(file=file, path=path, state=FileState.UNVERIFIED, content=content, detail=detail)
     return Found(file=file, path=path, state=FileState.VERIFIED, content=content)

@@ -79,7 +79,7 @@ def load(
     label_space = label_space_of(name)
     if not 0 < test_share < 1:
         raise ConfigurationError(
-            f"{test_share!r} given; a number above 0 and below 1 is allowed", field="data.test_share"
+            f"{test_share!r} given; it must be a number above 0 and below 1", field="data.test_share"
         )
     if peers is not None and peers < 2:
         raise ConfigurationError(f"{peers!r} given; at least 2 are needed", field="data.peers")
@@ -128,7 +128,8 @@ def _images(
 def _check_peers(peers: int | None, available: int, name: str) -> None:
     if peers is not None and peers > available:
         raise ConfigurationError(
-            f"{peers} given; 2 to {available} are possible, one for each training row of {name}", field="data.peers"
+            f"{peers} given; it must be from 2 to {available}, the number of training rows of {name}",
+            field="data.peers",
         )
 
 

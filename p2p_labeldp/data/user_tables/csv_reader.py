@@ -53,7 +53,7 @@ def read(path: str | Path, *, encoding: str | None = None, separator: str | None
 def parse(data: bytes, *, encoding: str | None = None, separator: str | None = None, label: str | None = None) -> Rows:
     """Parses a delimited text file into a table. ``label``, the label column's name, helps to find the header."""
     if separator is not None and separator not in SEPARATORS:
-        raise ConfigurationError(f"{separator!r} given; one of , ; | or a tab is possible", field="data.separator")
+        raise ConfigurationError(f"{separator!r} given; it must be ',', ';', '|' or a tab", field="data.separator")
     name, notes = encoding_of(data, encoding)
     sample = list(islice(_lines(data, name), SAMPLE + 1))
     declared = re.fullmatch(r"\ufeff?sep=(.)\s*", sample[0]) if sample else None  # a line that Excel writes and reads

@@ -29,7 +29,7 @@ def decimal_signs(
     """
     if given is not None:
         if given not in (".", ","):
-            raise ConfigurationError(f"{given!r} given; . or , is possible", field="data.decimal")
+            raise ConfigurationError(f"{given!r} given; it must be '.' or ','", field="data.decimal")
         return dict.fromkeys(columns, given), []
     seen = {name: _signs(cells) for name, cells in columns.items()}
     commas = next((name for name, evidence in seen.items() if evidence.comma), None)
@@ -85,8 +85,8 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
     whole, fraction = text.replace(",", "").replace(".", ""), text.replace(",", ".")
     return ".", [
         Finding(
-            text=f"{text!r} in {name!r} may be a thousand or a fraction; say --decimal {',' if commas else '.'} for"
-            f" {fraction}, or --decimal {'.' if commas else ','} for {whole}",
+            text=f"{text!r} in {name!r} can have a thousands separator or a decimal sign; use --decimal "
+            f"{',' if commas else '.'} for {fraction}, or --decimal {'.' if commas else ','} for {whole}",
             column=name,
             open=True,
         )
@@ -114,8 +114,8 @@ def _noted(name: str, evidence: Signs, sign: str, *, because: str) -> list[Findi
 
 def _mixed(name: str, one: Signs) -> Finding:
     return Finding(
-        text=f"{one.comma!r} in {name!r} has a decimal comma and {one.point!r} a decimal point; make them alike, or say"
-        " --decimal",
+        text=f"{one.comma!r} in {name!r} has a decimal comma and {one.point!r} a decimal point; use one sign in all "
+        "rows, or choose one with --decimal",
         column=name,
         open=True,
     )

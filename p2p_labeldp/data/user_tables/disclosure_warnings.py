@@ -38,8 +38,8 @@ def warnings(rows: Rows, found: Features, *, label: str) -> list[str]:
     for name in sorted(kept):
         if len(stem) > 2 and stem in re.sub(r"[\W_]", "", name.casefold()):
             lines.append(
-                f"{name!r} has the label's name in its name; if it reveals the label, no label is protected: remove it"
-                " with --leave-out"
+                f"{name!r} contains the name of the label column; if it reveals the label, no label is protected: "
+                "remove it with --leave-out"
             )
     person_ids = [name for name in rows.names if name != label and is_numbered(name) and _PERSON.search(name)]
     repeats, column = max((_repeats(rows, name) for name in person_ids), default=(1, ""))
@@ -87,8 +87,8 @@ def diagnostics(
         accuracy = _accuracy_alone(column, labels)
         if accuracy >= TELLS and accuracy - commonest > (1 - commonest) / 2:
             lines.append(
-                f"{name!r} alone tells the label of {accuracy:.0%} of the rows: features are public, so these labels"
-                " are not protected; leave it out unless they may be public",
+                f"{name!r} alone reveals the label of {accuracy:.0%} of the rows: features are public, so these "
+                "labels are not protected; leave it out unless they may be public",
             )
     return lines
 

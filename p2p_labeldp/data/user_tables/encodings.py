@@ -55,7 +55,9 @@ def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
     guessed = name in ("cp1252", "latin-1")
     if guessed:
         _check_damage(data)
-    return name, [f"read as {name}, not being UTF-8; if names look wrong, say --encoding"] if guessed else []
+    return name, [
+        f"read as {name}, because the file is not UTF-8; if names look wrong, use --encoding"
+    ] if guessed else []
 
 
 def _check_damage(data: bytes) -> None:
@@ -67,8 +69,8 @@ def _check_damage(data: bytes) -> None:
         data.decode()
     except UnicodeDecodeError as exc:
         raise ConfigurationError(
-            f"line {data.count(10, 0, exc.start) + 1} has a byte that is not UTF-8, unlike the rest of the file;"
-            " correct the text there, or say --encoding",
+            f"line {data.count(10, 0, exc.start) + 1} has a byte that is not UTF-8, unlike the rest of the file; "
+            "correct the text there, or name the encoding with --encoding",
             field=FIELD,
         ) from exc
 
@@ -78,9 +80,13 @@ def _checked(data: bytes, given: str) -> str:
         codecs.lookup(given)
         "".encode(given)  # some codecs change bytes to bytes
     except LookupError as exc:
-        raise ConfigurationError(f"{given!r} given; there is no such encoding", field="data.encoding") from exc
+        raise ConfigurationError(
+            f"{given!r} given; there is no such encoding; examples are utf-8 and cp1252", field="data.encoding"
+        ) from exc
     if not _fits(data, given):
-        raise ConfigurationError(f"{given!r} given; the file has another encoding", field="data.encoding")
+        raise ConfigurationError(
+            f"{given!r} given; the file has another encoding; leave this option out to detect it", field="data.encoding"
+        )
     return "utf-8-sig" if given.lower().replace("_", "-") in ("utf-8", "utf8") else given
 
 
@@ -96,6 +102,6 @@ def _fits(data: bytes, name: str) -> bool:
             return False
         if not last and "\n" not in text and "\r" not in text:
             raise ConfigurationError(
-                f"a line is longer than {MAX_LINE >> 20} MiB; a table has a line for each row", field=FIELD
+                f"a line is longer than {MAX_LINE >> 20} MiB; save the table with one line for each row", field=FIELD
             )
     return True

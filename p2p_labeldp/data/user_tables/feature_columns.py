@@ -128,12 +128,12 @@ def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
 def _check_feature_count(found: Features, label: str) -> None:
     if not found.columns and not any(finding.open for finding in found.findings):
         raise ConfigurationError(
-            f"no column beside {label!r} can be a feature; add a column whose values vary", field=FIELD
+            f"no column other than {label!r} can be a feature; add a column whose values vary", field=FIELD
         )
     if len(found.columns) > MAX_FEATURES:
         raise ConfigurationError(
-            f"{len(found.columns)} features; {MAX_FEATURES} are possible: leave columns out, for example with"
-            f" --leave-out '{found.source[-1][:4]}*'",
+            f"{len(found.columns)} features, but the maximum is {MAX_FEATURES}; leave columns out, for example with "
+            f"--leave-out '{found.source[-1][:4]}*'",
             field=FIELD,
         )
 

@@ -141,14 +141,14 @@ class _Questions:
 
     def unknown(self, texts: list[str], classes: Sequence[str]) -> Finding:
         """Returns a question about labels that are not among the given classes."""
-        text = f"{texts[0][:40]!r} in column {self.name!r} is none of {', '.join(classes)}; correct it, or add it"
+        text = f"{texts[0][:40]!r} in column {self.name!r} is not one of {', '.join(classes)}; correct it, or add it"
         return self._question(text, self.read(texts[0], ""), CLASSES)
 
     def one_or_two(self, text: str, other: str) -> Finding:
         """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
         answer = self.read(text, other)
         found = f"column {self.name!r} has the classes {other!r} and {text!r}"
-        return self._question(f"{found}; if they are one, {quoted(answer)}; if not, rename one", answer)
+        return self._question(f"{found}; if they are the same class, add {quoted(answer)}; if not, rename one", answer)
 
     def mistyped(self, text: str, meant: str, rows: int) -> Finding:
         """Returns a question about a label that looks like a typing error or abbreviation of the class ``meant``."""
@@ -161,9 +161,9 @@ class _Questions:
         """Returns a note that a class has few rows, with the options that merge or remove it."""
         often = f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
         return Finding(
-            text=f"label {text!r} has {often}: every further class needs more noise for all labels;"
-            f" {quoted(self.read(text, 'OTHER'))} counts it to class OTHER, {quoted(self.read(text, ''))} leaves it"
-            " out",
+            text=f"label {text!r} has {often}: every further class needs more noise for all labels; "
+            f"{quoted(self.read(text, 'OTHER'))} merges it into class OTHER, {quoted(self.read(text, ''))} leaves "
+            "it out",
             column=self.name,
             reads_labels=True,
             field=FIELD,
@@ -215,8 +215,8 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     if any(finding.open for finding in findings):
         return None, findings
     public = (
-        f"classes {', '.join(short(one, 40) for one in classes)}: read off {name!r}, so it is public that"
-        " they occur; --classes gives them beforehand"
+        f"classes {', '.join(short(one, 40) for one in classes)}: taken from column {name!r}, so it is public that "
+        "they occur; to avoid this, name them with --classes"
     )
     return LabelSpace(classes=classes), [Finding(text=public, column=name), *findings]
 

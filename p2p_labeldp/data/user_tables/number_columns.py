@@ -57,12 +57,12 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, findings: li
     rows = len(column.cells)
     if not column.keep:
         if is_identifier(name, distinct, rows=rows):
-            return column.left_out("an identifier", hint=f" ({quoted(['--keep', name])} if it is none)")
+            return column.left_out("an identifier", hint=f" ({quoted(['--keep', name])} if it is not one)")
         if len(distinct) == rows - column.missing and may_be_identifier(distinct):
             findings.append(
                 column.note(
-                    f"{name!r} has another whole number in every row, as an identifier has: features are public;"
-                    f" {quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
+                    f"{name!r} has a different whole number in every row, like an identifier: features are public; "
+                    f"{quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
                 )
             )
     gaps = column.missing + absent
@@ -90,7 +90,7 @@ def _replacements(column: Column) -> dict[str, float | None]:
     for text, meant in column.choice.texts.items():
         value = number(meant, column.decimal or ".") if meant else None
         if meant and value is None and column.choice.kind == "number":
-            raise ConfigurationError(f"{column.name}:{text}={meant} given; {meant!r} is no number", field=READ)
+            raise ConfigurationError(f"{column.name}:{text}={meant} given; {meant!r} is not a number", field=READ)
         if value is not None or not meant:
             found[text] = None if value is None else value.value
     return found

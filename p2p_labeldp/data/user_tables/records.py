@@ -74,8 +74,8 @@ def check_size(rows: int, columns: int) -> None:
     possible = min(MAX_ROWS, MAX_CELLS // columns)
     if rows > possible:
         raise ConfigurationError(
-            f"{rows:,} rows of {columns} columns; with so many columns, {possible:,} rows are possible: take a random"
-            " part of the rows, or remove columns from the file",
+            f"{rows:,} rows of {columns} columns; the maximum for so many columns is {possible:,} rows; take a random "
+            "sample of the rows, or remove columns from the file",
             field=FIELD,
         )
 

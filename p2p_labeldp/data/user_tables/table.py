@@ -63,7 +63,7 @@ class UserTable:
         """
         if not 0 < test_share < 1:
             raise ConfigurationError(
-                f"{test_share!r} given; a number above 0 and below 1 is allowed", field="data.test_share"
+                f"{test_share!r} given; it must be a number above 0 and below 1", field="data.test_share"
             )
         random = np.random.RandomState(randomness.generator_seed(randomness.check_seed(seed), Stream.DATA, 0))
         order = random.permutation(len(self))
@@ -164,8 +164,8 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
     space = about_labels.space
     if space is not None and labelled < MIN_ROWS:
         raise ConfigurationError(
-            f"{labelled} row{'s' if labelled > 1 else ''} with a label; {MIN_ROWS} or more are needed, and some"
-            " hundreds to learn anything",
+            f"{labelled} row{'s' if labelled > 1 else ''} with a label; {MIN_ROWS} or more are needed, and a useful "
+            "model needs several hundred",
             field=FIELD,
         )
     findings = [*(Finding(text=note) for note in rows.notes), *about_labels.findings, *found.findings]
@@ -230,7 +230,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         field = "y" if exc.field in (label_column.FIELD, label_column.CLASSES) else "X"
         raise ConfigurationError(str(exc).partition(": ")[2], field=field) from exc
     if not (np.abs(table) < MAX_NUMBER).all():
-        raise ConfigurationError("a value is missing or infinite; fill it in, or give a frame", field="X")
+        raise ConfigurationError("a value is missing or infinite; fill it in, or give a data frame", field="X")
     has_label = indices >= 0
     return UserTable(
         features=np.ascontiguousarray(table[has_label]),

@@ -82,7 +82,9 @@ def header_of(records: Sequence[tuple[int, Record]], width: int, label: str | No
     following = [len(names) for names in cells[place + 1 :]]
     if len(names) > 1 and following and Counter(following).most_common(1)[0][0] == len(names) + 1 and names[-1]:
         names = [ROW_NAMES, *names]
-        notes.append("the header has one name less than each row has fields, as R writes it: the first are row names")
+        notes.append(
+            "the header has one field fewer than the rows, as R writes it: the first column is read as row names"
+        )
     return Header(place=place, line=records[place][0], names=names, notes=notes)
 
 
@@ -149,15 +151,15 @@ def _footers(found: Records, width: int, separator: str) -> list[str]:
     ]
     if wrong:
         line, record = wrong[0]
-        more = f" ({len(wrong) - 1} other lines are alike)" if len(wrong) > 1 else ""
+        more = f" ({len(wrong) - 1} other lines have the same problem)" if len(wrong) > 1 else ""
         raise ConfigurationError(
-            f"line {line} has {len(record)} field{'s' if len(record) > 1 else ''} and the header {width}{more};"
-            f" put quotes around a field that holds a {separator}, or mend the line",
+            f"line {line} has {len(record)} field{'s' if len(record) > 1 else ''} and the header {width}{more}; put "
+            f"quotes around a field that holds a {separator}, or correct the line",
             field=FIELD,
         )
     line, record = found.ragged[0]
     text = next(_text(cell) for cell in record if _text(cell))
-    return [f"line {line} ({text[:40]!r}) is left out: it stands below the table"]
+    return [f"line {line} ({text[:40]!r}) is left out: it is below the table"]
 
 
 def unique(names: list[str]) -> tuple[list[str], list[str]]:

@@ -71,7 +71,9 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: str | None) -> tuple
         raise ConfigurationError(
             f"{len(tables)} sheets hold tables: {listed}; choose one with --sheet NAME", field=SHEET
         )
-    return tables[0], [f"sheet {tables[0].name!r} is read; {len(names)} are there"] if len(names) > 1 else []
+    return tables[0], [f"sheet {tables[0].name!r} is read; the workbook has {len(names)} sheets"] if len(
+        names
+    ) > 1 else []
 
 
 def _has_column(sheet: CalamineSheet, label: str) -> bool:
@@ -117,7 +119,7 @@ def _check_size(content: Content) -> None:
                 width = 26 * width + ord(letter) - ord("A") + 1
             if width * height > MAX_CELLS:
                 raise ConfigurationError(
-                    f"a sheet reaches to cell {letters}{height}, which makes more than {MAX_CELLS:,} cells; delete the"
-                    " empty rows and columns behind the table, or save it as CSV",
+                    f"a sheet reaches to cell {letters}{height}, which makes more than {MAX_CELLS:,} cells; delete "
+                    "the empty rows and columns after the table, or save it as CSV",
                     field=FIELD,
                 )

@@ -170,7 +170,7 @@ def draw(preset: str, rng: random.Random, *, peers: int, deadlines: Deadlines) -
         ConfigurationError: There is no preset of this name.
     """
     if preset not in NAMES:
-        raise ConfigurationError(f"{preset!r} given; one of {', '.join(NAMES)} is allowed", field="--faults")
+        raise ConfigurationError(f"{preset!r} given; it must be one of {', '.join(NAMES)}", field="--faults")
     if preset == ANY:
         kinds: tuple[_Draw, ...] = tuple(rng.choices(_KINDS, k=rng.randint(1, LARGEST_MIX)))
         if rng.random() < BAD_LEARNER_SHARE:

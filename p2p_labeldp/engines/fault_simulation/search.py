@@ -55,7 +55,7 @@ def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool) -> Scen
         ConfigurationError: The preset or mechanism is unknown, or the seed is out of range.
     """
     if mechanism not in ("resampling", "masked_counts"):
-        raise ConfigurationError(f"{mechanism!r} given; resampling or masked_counts is possible", field="--mechanism")
+        raise ConfigurationError(f"{mechanism!r} given; it must be resampling or masked_counts", field="--mechanism")
     chosen = scenario.draw if mechanism == "resampling" else sum_scenario.draw
     return chosen(seed, preset, early_endings=early_endings)
 

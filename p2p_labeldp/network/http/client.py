@@ -84,7 +84,7 @@ class HttpClient:
         keep_alive: frozenset[HostPort] = frozenset(),
     ) -> None:
         if max_connections < 1:
-            raise ConfigurationError(f"{max_connections} given; 1 or more are possible", field="max_connections")
+            raise ConfigurationError(f"{max_connections} given; it must be 1 or more", field="max_connections")
         self.traffic = TrafficCount()
         self._clock = wall_clock
         self._max_body = max_body_bytes

@@ -118,9 +118,9 @@ async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
     if (name := repeated_field(fields)) is not None:
         raise Unreadable(f"the field {name} is repeated")
     if is_encoded(fields):
-        raise Unreadable("the body is encoded")
+        raise Unreadable("the body is encoded, which is not supported")
     if length is not None and length > longest:
-        raise Unreadable(f"body of {length} bytes; {longest} are accepted")
+        raise Unreadable(f"body of {length} bytes; at most {longest} are accepted")
     pieces, size = [], 0
     async for piece in response.content.iter_any():
         size += len(piece)

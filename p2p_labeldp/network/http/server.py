@@ -53,6 +53,7 @@ from p2p_labeldp.errors import (
     ProtocolError,
     ReplayedMessage,
     RosterMismatch,
+    cause,
 )
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.http.connection import Connection
@@ -168,7 +169,7 @@ class HttpServer:
                     same.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)  # connections inherit it
                     same.listen(BACKLOG)
         except OSError as error:
-            raise ConfigurationError(f"{host}:{port} can't be listened on: {error}", field="address") from error
+            raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="address") from error
         return int(self._listener.sockets[0].getsockname()[1])
 
     async def close(self) -> None:
@@ -262,10 +263,10 @@ class HttpServer:
         except Unfit as unfit:
             return self._refusal(request, unfit)
         except ProtocolError as error:
-            _log.info("refused a request of %s: %s", request.remote, getattr(error, "detail", None) or error)
+            _log.info("refused a request of %s: %s", request.remote, cause(error))
             return self._refusal(request, Unfit(*_refusal_for(error)))
         except Exception:
-            _log.exception("a request of %s broke its handler", request.remote)
+            _log.exception("the handler failed on a request from %s", request.remote)
             return self._refusal(request, Unfit(500, "failed"))
         signed = sign_response(
             self._key,

@@ -18,7 +18,7 @@ import msgspec
 from msgspec import Meta
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError, cause
 from p2p_labeldp.protocol import admission
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.admission import MAX_ENROLMENT_BYTES
@@ -170,7 +170,7 @@ class Directory:
                     raise MalformedMessage("the record is for another cluster")
                 news += self.mates.add(entry)
             except ProtocolError as exc:
-                refused.append(getattr(exc, "detail", "") or str(exc))
+                refused.append(cause(exc))
         return news, refused
 
     def _check_one_cluster(self, entry: PeerEntry) -> None:
@@ -216,7 +216,9 @@ class Directory:
         if digest.cluster == self.cluster:
             return self.mates.answer(digest)
         if digest.cluster >= self._clusters:
-            raise MalformedMessage(f"digest for cluster {digest.cluster}; the round has {self._clusters}")
+            raise MalformedMessage(
+                f"the digest is for cluster {digest.cluster}, but the round has only {self._clusters} clusters"
+            )
         point = meeting_point(self._round_id, digest.cluster)
         contacts = self.contacts.get(digest.cluster, {})
         ids = nearest_first([peer for peer in contacts if peer != sender], point)

@@ -21,7 +21,7 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError, RosterMismatch
+from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage, ProtocolError, RosterMismatch, cause
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, Hash
@@ -99,7 +99,7 @@ class ReadyRecords:
                 if not self.records.knows(entry):
                     news += self.records.add(entry)
             except ProtocolError as exc:
-                refused.append(getattr(exc, "detail", "") or str(exc))
+                refused.append(cause(exc))
         return news, refused
 
     def _open(self, envelope: bytes) -> Entry[ReadyRecord]:
@@ -108,7 +108,7 @@ class ReadyRecords:
         if record.roster != self._named or record.round_id != roster.roster.round_id:
             if record.round_id == roster.roster.round_id and len(self.elsewhere) < MAX_ELSEWHERE:
                 self.elsewhere.add(entry.signer)
-            raise RosterMismatch("a ready record of another roster or timetable")
+            raise RosterMismatch("the ready record belongs to another roster or timetable")
         if entry.signer not in roster.member_set:
             raise MalformedMessage("the signer of the ready record is not in the roster")
         return entry

@@ -11,7 +11,7 @@ import random
 from collections.abc import Callable
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.address import Address
@@ -204,7 +204,7 @@ class PeerDiscovery:
                 self._contacts.remove(entry.signer)
                 self._expected.discard(entry.signer)
             except ProtocolError as exc:
-                about = getattr(exc, "detail", "") or str(exc)
+                about = cause(exc)
                 self._machine.observe(Rejected(peer=self._machine.name, at=now, about=about))
         if pulled is not None:
             self._quiet[pulled] = 0 if news else min(self._quiet.get(pulled, 0) + 1, 16)

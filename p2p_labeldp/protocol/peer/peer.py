@@ -208,7 +208,7 @@ class Peer(Participant):
             LocalProtocolError: The peer was started before.
         """
         if self._started:
-            raise LocalProtocolError("a peer joins a round once")
+            raise LocalProtocolError("this peer has already joined the round")
         self._started = True
         d, past, self._past = self.deadlines, self._past, None  # so that nothing of the last round stays in memory
         if past is not None and past.joined.round_id == self.opened.round_id:

@@ -64,7 +64,7 @@ class Policy:
             raise ConfigurationError(f"{self.colluders} given; 0 or more is needed", field="colluders")
         if self.colluder_epsilon is not None and self.colluders is None:
             raise ConfigurationError(
-                "given without colluders; set also the number of members that may collude with the learner",
+                "given without colluders; also set the number of members that may collude with the learner",
                 field="colluder_epsilon",
             )
         if self.colluders is not None and self.colluder_epsilon is None:

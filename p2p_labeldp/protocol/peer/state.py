@@ -21,7 +21,7 @@ from enum import Enum, auto
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Ended, Name, Outcome, Reason, Rejected
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory
@@ -173,7 +173,7 @@ class Participant(StateMachine):
 
     def mistrust(self, exc: ProtocolError, now: float) -> None:
         """Records that an invalid message was rejected."""
-        self.observe(Rejected(peer=self.name, at=now, about=getattr(exc, "detail", "") or str(exc)))
+        self.observe(Rejected(peer=self.name, at=now, about=cause(exc)))
 
     @property
     def repeat_seconds(self) -> float:

@@ -73,7 +73,8 @@ class UpdateLedger:
             return False
         if entry.epsilon > 0 and not self.affords(entry.data_id, entry.epsilon):
             raise BudgetExhausted(
-                f"epsilon {self.spent(entry.data_id):g} of {self.budget:g} is spent; {entry.epsilon:g} more exceeds it"
+                f"epsilon {self.spent(entry.data_id):g} of {self.budget:g} is spent; {entry.epsilon:g} more would "
+                "exceed this budget"
             )
         for key, old in self._entries.items():
             if key[0] == entry.run_id and old.box:

@@ -170,7 +170,7 @@ class Adder:
             elif dealer not in summed and (key := PairKey(secret)).public == deal.mask_key:
                 total += terms.pair_masks(dealer, key, summed, dealers=lists.digest(self._dealers))
             else:
-                raise MalformedMessage("a member dealt shares of another secret than it stated")
+                raise MalformedMessage("the shares that a member dealt do not match the secret that it committed to")
         return pair_masks.signed(total)
 
     def _open(self, purpose: str, place: int, sealed: bytes) -> bytes:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from itertools import pairwise
 
-from p2p_labeldp.errors import ProtocolError
+from p2p_labeldp.errors import ProtocolError, cause
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
@@ -103,7 +103,7 @@ class GroupSum:
         try:
             self.adder.take(place, reply)
         except ProtocolError as exc:
-            why = reply.reason if isinstance(reply, Refusal) else getattr(exc, "detail", "") or exc
+            why = reply.reason if isinstance(reply, Refusal) else cause(exc)
             about = f"member {self.adder.terms.members[place].hex()[:16]} counts as missing: {why}"
             machine.observe(Rejected(peer=machine.name, at=now, about=about))
         else:

@@ -116,14 +116,14 @@ def open_list(kind: str, envelope: bytes, *, part_of: bytes, keys: KeyRing, lear
     """
     signed = keys.verify(kind, envelope, max_bytes=MAX_GROUP_BYTES)
     if signed.peer_id != learner:
-        raise AuthenticationFailed("the list is signed by another key than the learner's")
+        raise AuthenticationFailed("the list is not signed by the learner")
     listed = decode_payload(signed.payload, _decoder)
     if listed.part_of != part_of:
         raise RosterMismatch("the list belongs to another roster, or to other dealers")
     if list(listed.places) != sorted(set(listed.places)):
         raise MalformedMessage("the list has a member twice, or is out of order")
     if len(listed.mask_keys) != (len(listed.places) if kind == DEALERS else 0):
-        raise MalformedMessage("the list has a wrong number of mask keys")
+        raise MalformedMessage("the list of members has the wrong number of mask keys")
     return listed
 
 
@@ -135,7 +135,7 @@ def digest(data: bytes) -> bytes:
 def check_length(data: bytes, *, size: int, count: int) -> None:
     """Raises ``MalformedMessage`` unless ``data`` consists of ``count`` pieces of ``size`` bytes."""
     if len(data) != size * count:
-        raise MalformedMessage(f"{len(data)} bytes where {count} pieces of {size} are needed")
+        raise MalformedMessage(f"{len(data)} bytes received; {count} pieces of {size} bytes are needed")
 
 
 def piece(data: bytes, index: int, size: int) -> bytes:

@@ -149,7 +149,7 @@ class Member:
     def _open(self, kind: str, envelope: bytes, *, part_of: bytes, among: Container[int]) -> MemberList:
         listed = lists.open_list(kind, envelope, part_of=part_of, keys=self._keys, learner=self.terms.learner)
         if not all(place in among for place in listed.places):
-            raise RosterMismatch("the list has a member that takes no part")
+            raise RosterMismatch("the list has a member that does not take part in the sum")
         if self._place not in listed.places:
             raise RosterMismatch("this peer is not in the list")
         self._check_first(kind)
@@ -162,7 +162,9 @@ class Member:
 
     def _check_minimum(self, listed: int) -> None:
         if listed < self.terms.group.minimum:
-            raise RosterMismatch(f"the list has {listed} members; enough noise takes {self.terms.group.minimum}")
+            raise RosterMismatch(
+                f"the list has {listed} members, but the sum needs the noise of at least {self.terms.group.minimum}"
+            )
 
     def _check_quorum(self, confirmed: int) -> None:
         if confirmed < self.terms.group.quorum:

@@ -5,8 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
-from p2p_labeldp.errors import AuthenticationFailed
-
 
 class Status(StrEnum):
     """Status of a check."""
@@ -41,8 +39,3 @@ def unchecked(name: str, text: str) -> Check:
 def number_of(number: int, noun: str) -> str:
     """Returns text such as ``1 cluster`` or ``2 clusters``."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
-
-
-def cause(error: Exception) -> str:
-    """Returns why a message was refused, including details that are not sent to its sender."""
-    return (error.detail if isinstance(error, AuthenticationFailed) else "") or str(error)

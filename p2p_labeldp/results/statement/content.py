@@ -172,7 +172,9 @@ def from_file(data: bytes) -> Stated:
             raise ConfigurationError("the keys statement, public and signature are needed", field=NAME)
         statement = msgspec.convert(document["statement"], Statement, strict=False)  # so that "inf" is a number
         if canonical(statement) != _canonical(document["statement"]):
-            raise ConfigurationError("has keys or values that a statement cannot have", field=NAME)
+            raise ConfigurationError(
+                "has keys or values that are not part of the format of a guarantee statement", field=NAME
+            )
         public, signature = (None if document[key] is None else _hex(document[key]) for key in ("public", "signature"))
     except ConfigurationError:
         raise

@@ -124,7 +124,7 @@ def _rosters(statement: Statement, summary: Happened) -> Check:
             return failed(name, "the events have rosters, but the population engine has none")
         return unchecked(name, "the population engine has no rosters to compare with")
     if not set(summary.signed) == set(summary.listed) == {cluster.id for cluster in statement.clusters}:
-        return failed(name, "the events have rosters of other clusters than stated")
+        return failed(name, "the rosters in the events and the statement list different clusters")
     for cluster in statement.clusters:
         event, members = summary.signed[cluster.id], summary.listed[cluster.id]
         stated = cluster.size, statement.signed_flip(cluster), cluster.delta, cluster.holding_minimum

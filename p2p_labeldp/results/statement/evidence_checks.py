@@ -14,7 +14,7 @@ import msgspec
 
 from p2p_labeldp import events
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import ConfigurationError, ProtocolError
+from p2p_labeldp.errors import ConfigurationError, ProtocolError, cause
 from p2p_labeldp.events import Name
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.protocol import manifest as manifests
@@ -25,7 +25,7 @@ from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.round_outcome import Evidence
 from p2p_labeldp.results.statement import untrusted_files
-from p2p_labeldp.results.statement.check_result import Check, cause, failed, passed, unchecked
+from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
 from p2p_labeldp.results.statement.event_summary import Happened
 
@@ -102,7 +102,7 @@ def checks(statement: Statement, evidence: Evidence | None, happened: Happened) 
 
 def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
     if hashlib.sha256(envelope).hexdigest() != statement.round:
-        raise Refused("the manifest belongs to another round than stated")
+        raise Refused("the manifest belongs to another round, not to the round in the statement")
     signer = READER.verify(manifests.KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES).peer_id
     if signer.hex() != statement.learner:
         raise Refused(f"signed by {signer.hex()[: events.SHORT_ID]}, not by the stated learner")
@@ -110,12 +110,12 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
     parameters, mechanism = opened.manifest, statement.mechanism
     for name in ("target_epsilon", "flip_probability", "tolerated_loss"):
         if getattr(parameters, name) != getattr(mechanism, name):
-            raise Refused(f"the manifest's {name} is {getattr(parameters, name)}, not as stated")
+            raise Refused(f"the manifest's {name} is {getattr(parameters, name)}, which differs from the statement")
     share = None if parameters.masking is None else parameters.masking.colluding_share
     if share != (mechanism.colluding_share if statement.has_groups else None):
-        raise Refused("the manifest has another mechanism or colluding_share than stated")
+        raise Refused("the manifest and the statement differ in mechanism or colluding_share")
     if parameters.masking is not None and mechanism.one_group not in (None, parameters.masking.one_group):
-        raise Refused(f"the manifest's one_group is {parameters.masking.one_group}, not as stated")
+        raise Refused(f"the manifest's one_group is {parameters.masking.one_group}, which differs from the statement")
     if len(parameters.classes) != statement.num_classes:
         raise Refused(f"the manifest has {len(parameters.classes)} classes, not {statement.num_classes}")
     if parameters.study != (statement.engine is not Engine.DEPLOYMENT):
@@ -130,7 +130,7 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
 def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManifest) -> dict[int, OpenedRoster]:
     envelopes = dict(evidence.rosters)
     if len(envelopes) != len(evidence.rosters) or set(envelopes) != {cluster.id for cluster in statement.clusters}:
-        raise Refused("the rosters belong to other clusters than stated", "rosters")
+        raise Refused("the signed rosters and the statement list different clusters", "rosters")
     found = {}
     for cluster in statement.clusters:
         try:
@@ -220,16 +220,16 @@ def _own_cluster(statement: Statement, own: KeptReceipt) -> StatedCluster:
         raise Refused(f"belongs to peer {content.reporter.hex()[:short]}, not to {own.peer_id[:short]}")
     if signer.hex() != statement.learner:
         stated = "no learner" if statement.learner is None else statement.learner[:short]
-        raise Refused(f"signed by learner {signer.hex()[:short]}, the statement by {stated}")
+        raise Refused(f"signed by learner {signer.hex()[:short]}, but the statement is signed by {stated}")
     if content.round_id.hex() != statement.round or own.round_id != statement.round:
-        raise Refused("belongs to another round than the statement")
+        raise Refused("belongs to another round, not to the round in the statement")
     cluster = next((cluster for cluster in statement.clusters if cluster.roster == content.roster.hex()), None)
     if cluster is None:
-        raise Refused("belongs to a roster that is not stated")
+        raise Refused("belongs to a roster that the statement does not list")
     if hashlib.sha256(own.receipt).hexdigest() not in statement.receipts:
         raise Refused("is not among the receipts of the statement")
     if own.flips.get(content.roster.hex()) != cluster.flip_probability:
-        raise Refused("the label was flipped with another probability than stated")
+        raise Refused("the peer's ledger and the statement disagree on the flip probability")
     if own.sums.get(content.roster.hex()) != (statement.mechanism.target_epsilon if statement.has_groups else None):
         raise Refused("the peer's ledger and the statement disagree on the epsilon of the sum")
     return cluster

@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, renaming_field
+from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, cause, renaming_field
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.results.statement import content, directory_checks, evidence_checks, recalculation, untrusted_files
-from p2p_labeldp.results.statement.check_result import Check, Status, cause, failed, passed, unchecked
+from p2p_labeldp.results.statement.check_result import Check, Status, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Stated, Statement
 from p2p_labeldp.results.statement.creation import EARLIER_UNSIGNED, UNSIGNED
 

@@ -116,7 +116,7 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
         ConfigurationError: A setting does not apply to a comparison, or a number is out of range.
     """
     if not 2 <= check_count(trials, "trials") <= MOST_TRIALS:
-        raise ConfigurationError(f"{trials} given; 2 to {MOST_TRIALS} are possible", field="trials")
+        raise ConfigurationError(f"{trials} given; it must be from 2 to {MOST_TRIALS}", field="trials")
     if seed is not None:
         randomness.check_seed(seed)
         randomness.check_seed(seed + trials - 1)
@@ -125,7 +125,7 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
         raise ConfigurationError("given, but a comparison runs all mechanisms; leave it out", field=given)
     if config.mechanism.target_epsilon is None:
         raise ConfigurationError(
-            "given; mechanisms are compared at the same epsilon, so set mechanism.target_epsilon instead",
+            "given, but mechanisms are compared at the same epsilon; set mechanism.target_epsilon instead",
             field="mechanism.flip_probability",
         )
     return config.mechanism.target_epsilon
@@ -150,7 +150,8 @@ def _accuracy(prepared: Prepared, noisy: Noisy) -> float:
     model = training.fit(prepared, noisy)
     if model is None:
         raise ConfigurationError(
-            f"{prepared.config.policy.minimum_size} given; no cluster of a trial has so many members",
+            f"{prepared.config.policy.minimum_size} given; in one trial, no cluster has so many members; choose a "
+            "smaller minimum",
             field="policy.minimum_size",
         )
     return training.measured(prepared, model)

@@ -87,7 +87,7 @@ class Question:
             )
         if self.config.exchange.kind == PERMUTE:
             raise ConfigurationError(
-                f"{PERMUTE!r} given; only 'resample' can be measured, and each row also has a shuffler's epsilon",
+                f"{PERMUTE!r} given; only 'resample' can be measured; its results also show the epsilon of a shuffler",
                 field="exchange.kind",
             )
         name = self.config.data.name
@@ -99,7 +99,7 @@ class Question:
         flip = self.config.mechanism.flip_probability
         if flip is not None and flip > largest_flip():
             raise ConfigurationError(
-                f"{flip} given; 0 to 0.5 is possible with 2 classes", field="mechanism.flip_probability"
+                f"{flip} given; it must be from 0 to 0.5 with 2 classes", field="mechanism.flip_probability"
             )
         if self.trials is not None:
             check_count(self.trials, "trials", least=2)
@@ -114,7 +114,7 @@ class Question:
             self.network(2, 0.25)
         randomness.check_seed(self.seed)
         if isinstance(self.confidence, bool) or not 0 < self.confidence < 1:
-            raise ConfigurationError(f"{self.confidence} given; above 0 and below 1 is needed", field="confidence")
+            raise ConfigurationError(f"{self.confidence} given; it must be above 0 and below 1", field="confidence")
 
     def network(self, size: int, flip: float) -> NetworkSource:
         """Returns an object that runs rounds for an audit on the engine ``virtual`` or ``processes``."""
@@ -143,7 +143,7 @@ class Question:
         most = 10**6 if self.engine == POPULATION else MAX_PEERS
         if not 2 <= check_count(size, "sizes") <= most:
             raise ConfigurationError(
-                f"{size} given; 2 to {most} members are possible (with one member, delta = 1/s^2 would be 1)",
+                f"{size} given; each size must be from 2 to {most} (with one member, delta = 1/s^2 would be 1)",
                 field="sizes",
             )
         return size

@@ -40,7 +40,7 @@ def load(reference: str, *, flip_probability: float | None = None) -> Mechanism:
     module = _imported(place)
     mechanism = getattr(module, name, None)
     if mechanism is None:
-        raise ConfigurationError(f"{place} has no {name}", field=FIELD)
+        raise ConfigurationError(f"{place} does not define {name}; check the name after the colon", field=FIELD)
     if isinstance(mechanism, type) or not hasattr(mechanism, "sample"):
         mechanism = _made(mechanism, name, flip_probability)
     if not isinstance(mechanism, Mechanism):

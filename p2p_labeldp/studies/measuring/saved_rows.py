@@ -73,7 +73,7 @@ def opened(directory: Path) -> Iterator[Kept]:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as exc:
             raise ConfigurationError(
-                f"{str(directory)!r} given; another process measures there", field="--out"
+                f"{str(directory)!r} is in use by another measurement; wait, or choose another directory", field="--out"
             ) from exc
         content = (directory / NAME).read_bytes()
         whole = content.rfind(b"\n") + 1

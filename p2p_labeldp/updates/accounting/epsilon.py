@@ -146,7 +146,7 @@ def _multiplier_for(rate: float, rounds: int, epsilon: float, delta: float, acco
 def _accountants(rate: float, rounds: int, z: float, delta: float, wanted: Accountant) -> Mapping[str, float]:
     """Returns the epsilon of each accountant by name. Cached, because the computation takes up to a second."""
     if wanted not in ("tighter", "rdp", "pld"):
-        raise ConfigurationError(f"{wanted!r} given; tighter, rdp and pld are possible", field="accountant")
+        raise ConfigurationError(f"{wanted!r} given; it must be tighter, rdp or pld", field="accountant")
     if rate == 1.0:  # without sampling, T Gaussian mechanisms equal one
         return {"exact": gaussian.epsilon(math.sqrt(rounds) / z, delta)}
     sampled = SubsampledGaussian(noise_multiplier=z, sampling_probability=rate, steps=rounds)
@@ -256,7 +256,8 @@ class PeerLedger:
         """
         if self.spent_up:
             raise BudgetExhausted(
-                f"{self.participations} reports at epsilon {self.epsilon:g}; the budget is {self.budget:g}"
+                f"after {self.participations} reports at epsilon {self.epsilon:g}, another one would exceed the "
+                f"budget of {self.budget:g}"
             )
         return PeerLedger(epsilon=self.epsilon, participations=self.participations + 1, budget=self.budget)
 

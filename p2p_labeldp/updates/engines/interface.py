@@ -114,7 +114,7 @@ def compute_of(
     """
     rows, own = standardised(features, manifest), np.asarray(labels)
     if not np.isfinite(np.asarray(features, dtype=np.float64)).all():
-        raise ConfigurationError("an entry is NaN or infinite; finite numbers are possible", field="features")
+        raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="features")
     local = LocalUpdate(
         model=model, max_radius=manifest.max_radius, steps=manifest.local_steps, rate=manifest.local_rate
     )
@@ -210,7 +210,7 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
 
 def _no_update(_parameters: Vector) -> Vector:
     """Always raises. Used as the update function of a peer whose number of features differs from the manifest's."""
-    raise ConfigurationError("the manifest expects another number of features than the peer has", field="update")
+    raise ConfigurationError("the peer's number of features differs from that in the manifest", field="update")
 
 
 def specs_of(study: UpdateStudy, *, learner: Address, ordinals: Iterable[int] | None = None) -> list[ContributorSpec]:

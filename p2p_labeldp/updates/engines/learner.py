@@ -27,7 +27,7 @@ from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.engines.processes.event_pipe import EventPipe, write_output
-from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError
+from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import Event, Exchanged, Traffic
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Host, Sink
@@ -116,7 +116,7 @@ def _aggregator(
                     raise MalformedMessage("the saved cohorts belong to another round")
     except ProtocolError as exc:  # the saved state differs from what was written
         raise ConfigurationError(
-            f"damaged: {getattr(exc, 'detail', '') or exc}; use a new state file to start another run",
+            f"damaged: {cause(exc)}; use a new state file to start another run",
             field="--state",
         ) from exc
     manifest = opened.manifest

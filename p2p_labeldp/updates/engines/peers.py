@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from p2p_labeldp.crypto.http_signatures import ClockSkew
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError
+from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, cause
 from p2p_labeldp.events import Ended, Event, Exchanged, Listening, Outcome, Reason, Rejected, Traffic
 from p2p_labeldp.network.host import Host, Sink, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
@@ -61,7 +61,7 @@ async def _run(spec: ContributorSpec, client: HttpClient, sink: Sink, scout: Sco
     except ClockSkew:
         sink(Ended(peer=name, outcome=Outcome.FAILED, reason=Reason.CLOCK_SKEW))
     except (ProtocolError, ConfigurationError) as exc:  # an invalid manifest, or an unknown model
-        sink(Rejected(peer=name, about=f"policy: manifest: {getattr(exc, 'detail', '') or exc}"))
+        sink(Rejected(peer=name, about=f"policy: manifest: {cause(exc)}"))
         sink(Ended(peer=name, outcome=Outcome.REFUSED, reason=Reason.POLICY))
     except LabelDPError as exc:
         sink(Rejected(peer=name, about=str(exc)))

@@ -62,7 +62,7 @@ def check_update(update: Update, shape: tuple[int, ...]) -> Floats:
     values = np.asarray(update)
     if values.dtype.kind not in "iuf":
         raise ConfigurationError(
-            f"entries of type {values.dtype} given; integers and floats are possible", field="update"
+            f"entries of type {values.dtype} given; they must be integers or floats", field="update"
         )
     if len(values.shape) != len(shape) or any(w not in (-1, s) for s, w in zip(values.shape, shape, strict=True)):
         raise ConfigurationError(f"shape {values.shape} given; {shape} is needed", field="update")
@@ -147,4 +147,4 @@ def _peak(values: Floats) -> float:
 
 def _refuse_unless_finite(finite: bool) -> None:
     if not finite:
-        raise ConfigurationError("an entry is NaN or infinite; finite numbers are possible", field="update")
+        raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="update")

@@ -77,7 +77,7 @@ class PrivUnit2(EuclideanDirection):
                 better.
         """
         if calibration not in ("exact", "theorem1"):
-            raise ConfigurationError(f"{calibration!r} given; exact and theorem1 are possible", field="calibration")
+            raise ConfigurationError(f"{calibration!r} given; it must be exact or theorem1", field="calibration")
         search = privunit_calibration.exact if calibration == "exact" else privunit_calibration.theorem1
         log_gap, level = search(dimension, epsilon)
         return cls(dimension=dimension, epsilon=float(epsilon), log_gap=log_gap, epsilon_exact=level)

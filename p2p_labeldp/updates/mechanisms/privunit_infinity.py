@@ -107,7 +107,7 @@ class PrivUnitInfinity(Direction):
             ConfigurationError: A point has an entry other than -1 or 1, so it has no single cap.
         """
         if not np.all(np.abs(points) == 1.0):
-            raise ConfigurationError("an entry is not -1 or 1; only corners of the cube are possible", field="points")
+            raise ConfigurationError("an entry is not -1 or 1; each point must be a corner of the cube", field="points")
         agreements = 0.5 * (self.dimension + np.sign(outputs) @ points.T)
         return np.asarray(agreements >= self.threshold_agreements)
 
@@ -203,4 +203,6 @@ def _log_constant(d: int, k: int, level: float) -> float:
 
 def _refuse_outside(largest: float) -> None:
     if not largest <= 1.0:
-        raise ConfigurationError(f"an entry of size {largest} given; -1 to 1 is possible", field="update")
+        raise ConfigurationError(
+            f"an entry has the absolute value {largest}; entries must be from -1 to 1", field="update"
+        )

@@ -61,9 +61,7 @@ class ProjUnit:
                 field="projected",
             )
         if self.projection not in ("rotation", "gaussian"):
-            raise ConfigurationError(
-                f"{self.projection!r} given; rotation and gaussian are possible", field="projection"
-            )
+            raise ConfigurationError(f"{self.projection!r} given; it must be rotation or gaussian", field="projection")
 
     @classmethod
     def calibrated(
@@ -136,7 +134,9 @@ class ProjUnit:
         """
         k, d = self.projected, self.dimension
         if k * d > MAX_ENTRIES:
-            raise ConfigurationError(f"{k} x {d} given; at most {MAX_ENTRIES} entries are possible", field="projected")
+            raise ConfigurationError(
+                f"{k} x {d} given; the projection matrix can have at most {MAX_ENTRIES} entries", field="projected"
+            )
         if self.projection == "gaussian":
             return public.standard_normal((k, d)) / math.sqrt(k)
         q, r = np.linalg.qr(public.standard_normal((d, k)))

@@ -76,7 +76,7 @@ class ReportSum:
     def __post_init__(self) -> None:
         check_number(self.projection, "projection", above=0)
         if self.mode not in ("exact", "moments", "clipped"):
-            raise ConfigurationError(f"{self.mode!r} given; exact, moments and clipped are possible", field="mode")
+            raise ConfigurationError(f"{self.mode!r} given; it must be exact, moments or clipped", field="mode")
         if self.mode == "moments":
             self._variances()
 

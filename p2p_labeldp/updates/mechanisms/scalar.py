@@ -269,8 +269,8 @@ class ScalarRelDP(GridScalar):
         last = math.log(self.alpha) + self.levels * math.log(self.nu)
         if not math.log(self.max_radius) <= last + 1e-9 <= math.log(MAX_RADIUS) + 3.0:
             raise ConfigurationError(
-                f"{self.levels} given; the last end point, alpha * nu^levels, must be between max_radius and"
-                f" e^3 * {MAX_RADIUS:g}",
+                f"{self.levels} given; the largest length on the grid, alpha * nu^levels, must be between max_radius "
+                f"and e^3 * {MAX_RADIUS:g}",
                 field="levels",
             )
         points = self.alpha * self.nu ** np.arange(self.levels + 1, dtype=np.float64)
@@ -338,6 +338,6 @@ def check_radii(radii: npt.ArrayLike) -> Vector:
     values = values.astype(np.float64)
     if not bool(np.all(np.isfinite(values) & (values >= 0.0))):
         raise ConfigurationError(
-            "a length is negative, NaN or infinite; finite numbers of at least 0 are possible", field="radius"
+            "a length is negative, NaN or infinite; lengths must be finite and at least 0", field="radius"
         )
     return values

@@ -67,9 +67,9 @@ class Separated:
             ConfigurationError: A parameter is out of range, or theorem1 is combined with "l-infinity".
         """
         if magnitude not in ("absolute", "relative"):
-            raise ConfigurationError(f"{magnitude!r} given; absolute and relative are possible", field="magnitude")
+            raise ConfigurationError(f"{magnitude!r} given; it must be absolute or relative", field="magnitude")
         if norm not in ("l2", "l-infinity"):
-            raise ConfigurationError(f"{norm!r} given; l2 and l-infinity are possible", field="norm")
+            raise ConfigurationError(f"{norm!r} given; it must be l2 or l-infinity", field="norm")
         direction: Direction
         if norm == "l2":
             direction = PrivUnit2.calibrated(dimension=dimension, epsilon=epsilon_direction, calibration=calibration)
@@ -77,7 +77,7 @@ class Separated:
             direction = PrivUnitInfinity.calibrated(dimension=dimension, epsilon=epsilon_direction)
         else:
             raise ConfigurationError(
-                f"{calibration!r} given; with l-infinity only exact is possible", field="calibration"
+                f"{calibration!r} given; it must be exact for the norm l-infinity", field="calibration"
             )
         scalar = ScalarDP if magnitude == "absolute" else ScalarRelDP
         return cls(

@@ -87,7 +87,7 @@ def cap(dimension: int, log_gap: float) -> Cap:
     """
     check_dimension(dimension)
     if not -math.inf < log_gap < 0.0:
-        raise ConfigurationError(f"{log_gap} given; a finite negative number is possible", field="log_gap")
+        raise ConfigurationError(f"{log_gap} given; it must be a finite negative number", field="log_gap")
     gap = math.exp(log_gap)
     gamma_squared = -math.expm1(log_gap)
     log_gamma = 0.5 * (math.log1p(-gap) if gap < 0.5 else math.log(gamma_squared))

@@ -78,7 +78,7 @@ class Network:
                 f"{self.dense} given; the last entry is the number of classes and must be at least 2", field="dense"
             )
         if self.kernel % 2 == 0:
-            raise ConfigurationError(f"{self.kernel} given; an odd number is possible", field="kernel")
+            raise ConfigurationError(f"{self.kernel} given; it must be an odd number", field="kernel")
         if self.side % 2 ** len(self.filters):
             raise ConfigurationError(
                 f"{self.side} given; a multiple of {2 ** len(self.filters)} is needed, as each pooling halves the side",

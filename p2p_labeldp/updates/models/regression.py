@@ -151,6 +151,6 @@ def build(name: str, *, features: int, classes: int) -> Model:
         ConfigurationError: The name is unknown, or a number is out of range.
     """
     if name not in MODELS:
-        raise ConfigurationError(f"{name!r} given; one of {', '.join(MODELS)} is possible", field="model")
+        raise ConfigurationError(f"{name!r} given; it must be one of {', '.join(MODELS)}", field="model")
     check_integer(classes, "classes", least=2)
     return MODELS[name](features, classes)

@@ -32,7 +32,7 @@ from collections.abc import Iterable
 from enum import Enum, auto
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import LocalProtocolError, ProtocolError, RemoteProtocolError
+from p2p_labeldp.errors import LocalProtocolError, ProtocolError, RemoteProtocolError, cause
 from p2p_labeldp.events import SHORT_ID, Averaged, Event, Name, Opened, Rejected
 from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import (
@@ -238,7 +238,7 @@ class Aggregator(StateMachine):
         try:
             answer = self._content(message, sender)
         except ProtocolError as exc:
-            self._reject(f"{sender.hex()[:SHORT_ID]}: {getattr(exc, 'detail', '') or exc}", now)
+            self._reject(f"{sender.hex()[:SHORT_ID]}: {cause(exc)}", now)
             return Refusal("bad_box")
         self._digests[sender] = digest
         self._answers[sender] = answer

@@ -33,7 +33,7 @@ from enum import Enum, auto
 from typing import Protocol
 
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.errors import ConfigurationError, LocalProtocolError, ProtocolError
+from p2p_labeldp.errors import ConfigurationError, LocalProtocolError, ProtocolError, cause
 from p2p_labeldp.events import Ended, Name, Outcome, Reason, Rejected
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine, after
@@ -189,7 +189,7 @@ class Contributor(StateMachine):
         try:
             current = open_round(reply.opening, of=self.opened, keys=self._keys)
         except ProtocolError as exc:
-            self._reject(getattr(exc, "detail", "") or str(exc), now)
+            self._reject(cause(exc), now)
             self._poll_later(now)
             return
         self._heard_at = now

@@ -223,7 +223,7 @@ def open_round(envelope: bytes, *, of: OpenedFederation, keys: KeyRing) -> Opene
     """
     opening = decode_payload(_signed(OPENING_KIND, envelope, keys, of.learner), _opening_decoder)
     if opening.run_id != of.run_id or opening.number > of.manifest.rounds:
-        raise MalformedMessage("the opening belongs to another run")
+        raise MalformedMessage("the message that opens the round belongs to another run")
     parameters = _vector(opening.parameters, of.manifest.dimension)
     if not (np.abs(parameters) <= LARGEST_PARAMETER).all():  # NaN compares false
         raise MalformedMessage(f"a model parameter is NaN or exceeds {LARGEST_PARAMETER:g} in size")

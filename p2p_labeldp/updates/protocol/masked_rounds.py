@@ -100,7 +100,7 @@ class MaskedContributor(StateMachine):
             opening = decode_payload(data, _decoder)
             lists.check_length(opening.parameters, size=8, count=terms.length)
             if opening.run_id != self._run.round_id or not self._number < opening.number < self._rounds:
-                raise MalformedMessage("the round is over, or is not one of this run")
+                raise MalformedMessage("the round is over, or does not belong to this run")
             member = Member(terms, keys=self._keys, secret=self._secret, channels=self._channels)
             self._number = opening.number
             self._round = member, self._values(opening.number, np.frombuffer(opening.parameters, dtype="<f8"))

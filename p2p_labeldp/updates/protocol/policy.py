@@ -53,7 +53,7 @@ class UpdatePolicy:
         if self.learner is not None and opened.learner != self.learner:
             return f"policy: learner {opened.learner.hex()} instead of {self.learner.hex()}"
         if self.classes is not None and manifest.classes != self.classes:
-            return "policy: the run has other classes than this peer"
+            return "policy: the classes of the run differ from those of this peer"
         if self.features is not None and len(manifest.shift) != self.features:
             return f"policy: {len(manifest.shift)} features instead of {self.features}"
         if self.epsilon is not None and epsilon > self.epsilon:

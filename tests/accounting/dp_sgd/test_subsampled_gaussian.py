@@ -76,5 +76,5 @@ def test_epsilon_of_many_steps_is_at_least_the_exact_one(monkeypatch, delta):
 
 def test_the_search_for_noise_reaches_its_stated_limit():
     assert 999 <= least_noise(lambda noise: 999 / noise, 1.0) <= 1000
-    with pytest.raises(ConfigurationError, match="needs a larger epsilon"):
+    with pytest.raises(ConfigurationError, match="choose a larger epsilon"):
         least_noise(lambda noise: 1001 / noise, 1.0)

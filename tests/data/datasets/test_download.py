@@ -99,7 +99,7 @@ def test_other_content_than_the_published_one_is_not_saved(server, tmp_path, fau
     with pytest.raises(TransportError) as caught:
         download.fetch(catalogue.find("mnist"), tmp_path / "new", sources=sources)
     assert "\n" not in str(caught.value)
-    assert str(caught.value).startswith(f"{sources[0]}{name}.gz ")
+    assert str(caught.value).startswith(f"{sources[0]}{name}.gz: ")
     assert left(tmp_path / "new") == []
 
 
@@ -133,7 +133,7 @@ def test_archive_with_other_content_leaves_no_file(server, tmp_path, fault):
     if fault == "truncated":
         packed = packed[: len(packed) // 2]
     server.contents["cifar-10-binary.tar.gz"] = b"nothing" if fault == "no archive" else packed
-    with pytest.raises(TransportError, match=r"cifar-10-binary\.tar\.gz (the download is|lacks)"):
+    with pytest.raises(TransportError, match=r"cifar-10-binary\.tar\.gz: the (download is|archive lacks)"):
         fetched(server, tmp_path / "new", "cifar-10")
     assert left(tmp_path / "new") == []
 

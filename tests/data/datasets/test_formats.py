@@ -48,7 +48,7 @@ def test_images_and_labels_must_have_the_same_number():
     for wrong in ((images[:2], labels), (images[0], labels), (images, labels[:, None]), (images[:0], labels[:0])):
         with pytest.raises(ConfigurationError, match="a is altered: image shape"):
             formats.idx_pair(*map(idx_bytes, wrong), ("a", "b"), 3)
-    with pytest.raises(ConfigurationError, match="b is altered: label 2 found; 0 to 1 are possible"):
+    with pytest.raises(ConfigurationError, match="b is altered: label 2 found; labels must be from 0 to 1"):
         formats.idx_pair(idx_bytes(images), idx_bytes(labels), ("a", "b"), 2)
 
 
@@ -61,5 +61,5 @@ def test_cifar_record_is_a_label_and_three_colour_planes():
     for content in (b"", record.tobytes()[:-1], record.tobytes() + b"\0"):
         with pytest.raises(ConfigurationError, match=r"x is altered: .* not a multiple of 3073"):
             formats.cifar_batch(content, "x", 10)
-    with pytest.raises(ConfigurationError, match="label 7 found; 0 to 6 are possible"):
+    with pytest.raises(ConfigurationError, match="label 7 found; labels must be from 0 to 6"):
         formats.cifar_batch(record.tobytes(), "x", 7)

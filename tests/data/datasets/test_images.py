@@ -91,7 +91,7 @@ def test_unverified_file_must_have_the_right_format(tiny):
     content[-1] = 10
     path.write_bytes(gzip.compress(bytes(content)))
     line = refusal(tiny, verify=False)
-    assert line == "data.name: mnist/train-labels-idx1-ubyte is altered: label 10 found; 0 to 9 are possible"
+    assert line == "data.name: mnist/train-labels-idx1-ubyte is altered: label 10 found; labels must be from 0 to 9"
 
 
 def test_too_long_file_is_altered_and_not_read_completely(tiny):
@@ -124,12 +124,12 @@ def test_published_split_is_kept_and_training_rows_are_shuffled(tiny):
     few = datasets.load("mnist", seed=1, test_share=0.5, directory=tiny, peers=20)
     assert (few.train_features == one.train_features[:20]).all()
     assert few.verified
-    with pytest.raises(ConfigurationError, match=r"data\.peers: 121 given; 2 to 120 are possible"):
+    with pytest.raises(ConfigurationError, match=r"data\.peers: 121 given; it must be from 2 to 120"):
         datasets.load("mnist", seed=1, test_share=0.5, directory=tiny, peers=121)
 
 
 def test_unknown_names_are_refused():
-    with pytest.raises(ConfigurationError, match="one of mnist, fashion-mnist, cifar-10 is possible"):
+    with pytest.raises(ConfigurationError, match="one of mnist, fashion-mnist, cifar-10"):
         datasets.read_images("svhn")
 
 

@@ -30,17 +30,19 @@ def test_every_encoding_gives_the_same_table(tmp_path, encoding):
     assert rows.names == ["größe", "note", "label"]
     assert rows.columns[1] == ["ü", "é", "x"]
     guessed = encoding in ("cp1252", "latin-1")
-    assert rows.notes == (["read as cp1252, not being UTF-8; if names look wrong, say --encoding"] if guessed else [])
+    assert rows.notes == (
+        ["read as cp1252, because the file is not UTF-8; if names look wrong, use --encoding"] if guessed else []
+    )
 
 
 def test_a_given_encoding_is_used(tmp_path):
     path = written(tmp_path, "имя,label\nа,б\n".encode("koi8-r"))
     assert read(path, encoding="koi8-r").names == ["имя", "label"]
     assert read(path).names != ["имя", "label"]
-    assert "data.encoding: 'utf-8' given; the file has another encoding" in refused(
+    assert "data.encoding: 'utf-8' given; the file has another encoding; leave this option out to detect it" in refused(
         tmp_path, path.read_bytes(), encoding="utf-8"
     )
-    assert "data.encoding: 'klingon' given; there is no such encoding" in refused(
+    assert "data.encoding: 'klingon' given; there is no such encoding; examples are utf-8 and cp1252" in refused(
         tmp_path, b"a,b\n1,2\n", encoding="klingon"
     )
 

@@ -250,4 +250,4 @@ def test_one_look_shows_what_a_question_hides_and_what_reveals_the_label(tmp_pat
     found, choices = ready_command.previewed(looked(tmp_path, columns), Choices())
     assert choices.read == ("crp:pending=", "crp:999=")
     assert "--read crp:999=" in texts(found)
-    assert [one.reads_labels for one in found.findings if "alone tells the label" in one.text] == [True]
+    assert [one.reads_labels for one in found.findings if "alone reveals the label" in one.text] == [True]

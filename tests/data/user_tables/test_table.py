@@ -44,7 +44,7 @@ def test_numbers_and_few_words_become_features_and_labels_an_index(tmp_path):
     assert found.features[1].tolist() == [27, 1, 0, 1, 0]
     assert found.label_space.classes == ("no", "yes")
     assert found.labels.tolist() == [int(bool(i % 3)) for i in range(ROWS)]
-    assert found.notes[0].startswith("classes no, yes: read off 'label', so it is public that they occur")
+    assert found.notes[0].startswith("classes no, yes: taken from column 'label', so it is public that they occur")
 
 
 def test_gaps_are_filled_with_the_median_and_marked(tmp_path):
@@ -72,7 +72,7 @@ def test_constant_empty_and_free_text_columns_and_identifiers_are_left_out_with_
         "left out 'country': it never changes",
         "left out 'spare': it is empty",
         "left out 'remarks': 40 different texts, an identifier or free text",
-        "left out 'row': an identifier (--keep row if it is none)",
+        "left out 'row': an identifier (--keep row if it is not one)",
         "'patient_id' repeats, up to 2 rows for one value: the guarantee is for one row, and weaker",
     ):
         assert line in notes
@@ -86,7 +86,7 @@ def test_identifiers_are_left_out_by_their_name_unless_they_are_kept(tmp_path, n
     number = {name: lambda i: 100_000 + step * i % 900_001}
     found = loaded(tmp_path, number)
     assert found.names == ("age",)
-    assert f"left out {name!r}: an identifier (--keep {name} if it is none)" in found.notes
+    assert f"left out {name!r}: an identifier (--keep {name} if it is not one)" in found.notes
     kept = loaded(tmp_path, number, keep=(name,))
     assert kept.names == ("age", name)
     assert not any(name in note for note in kept.notes)
@@ -96,7 +96,7 @@ def test_identifiers_are_left_out_by_their_name_unless_they_are_kept(tmp_path, n
 
 def test_numbers_that_all_differ_are_kept_with_a_note_that_says_how_to_answer_it(tmp_path):
     number = {"Barcode": lambda i: 100_000 + 7919 * i % 900_001}
-    note = "'Barcode' has another whole number in every row, as an identifier has: features are public; --leave-out"
+    note = "'Barcode' has a different whole number in every row, like an identifier: features are public; --leave-out"
     note += " Barcode takes it out, --keep Barcode if it is a measurement"
     found = loaded(tmp_path, number)
     assert (found.names, note in found.notes) == (("age", "Barcode"), True)
@@ -179,7 +179,8 @@ def test_a_sign_that_can_mark_thousands_or_decimals_is_a_question(tmp_path):
     income = {"income": lambda i: f"{1 + i % 7},{i + 100}"}
     text = refusal(tmp_path, income, separator=";")
     assert text == (
-        "data.csv: '1,100' in 'income' may be a thousand or a fraction; say --decimal , for 1.100, or --decimal . for"
+        "data.csv: '1,100' in 'income' can have a thousands separator or a decimal sign;"
+        " use --decimal , for 1.100, or --decimal . for"
         " 1100"
     )
     assert loaded(tmp_path, income, separator=";", decimal=",").features[0, 1] == 1.1
@@ -187,7 +188,10 @@ def test_a_sign_that_can_mark_thousands_or_decimals_is_a_question(tmp_path):
     both = loaded(tmp_path, {"x": lambda i: "1,5" if i % 2 else "2.5"}, separator=";")
     assert both.features[:2, 1].tolist() == [2.5, 1.5]
     mixed = refusal(tmp_path, {"x": lambda i: ["1,5", "1.5", "1.500"][i % 3]}, separator=";")
-    assert "'1,5' in 'x' has a decimal comma and '1.5' a decimal point; make them alike, or say --decimal" in mixed
+    assert (
+        "'1,5' in 'x' has a decimal comma and '1.5' a decimal point;"
+        " use one sign in all rows, or choose one with --decimal" in mixed
+    )
 
 
 @pytest.mark.parametrize(
@@ -205,9 +209,10 @@ def test_a_sign_that_can_mark_thousands_or_decimals_is_a_question(tmp_path):
         ({"label": lambda i: i / 3}, "has 40 different values, too many for classes; group them into"),
         (
             {"label": lambda i: ["AA", "aa", "Aa"][i % 3]},
-            "column 'label' has the classes 'AA' and 'Aa'; if they are one, --read label:Aa=AA; if not, rename one",
+            "column 'label' has the classes 'AA' and 'Aa';"
+            " if they are the same class, add --read label:Aa=AA; if not, rename one",
         ),
-        ({"age": lambda i: 5}, "no column beside 'label' can be a feature"),
+        ({"age": lambda i: 5}, "no column other than 'label' can be a feature"),
     ],
 )
 def test_each_mistake_gets_one_sentence_with_the_fix(tmp_path, more, sentence):
@@ -234,7 +239,7 @@ def test_spaces_around_labels_are_ignored_and_given_classes_match_every_spelling
     assert spelt.labels[:4].tolist() == [1, 1, 0, 0]
     assert not any(note.startswith("classes") for note in spelt.notes)
     text = refusal(tmp_path, {"label": lambda i: ["yes", "no", "maybe"][i % 3]}, classes=("no", "yes"))
-    assert text == "data.classes: 'maybe' in column 'label' is none of no, yes; correct it, or add it"
+    assert text == "data.classes: 'maybe' in column 'label' is not one of no, yes; correct it, or add it"
     assert "differ only in case" in refusal(tmp_path, classes=("No", "no"))
     assert "a class is named twice" in refusal(tmp_path, classes=("no", "no"))
 
@@ -267,7 +272,7 @@ def test_warnings_depend_on_names_and_features_only(tmp_path):
     assert found.notes == swapped.notes
     assert (found.labels != swapped.labels).all()
     notes = "\n".join(found.notes)
-    assert "'label_code' has the label's name in its name" in notes
+    assert "'label_code' contains the name of the label column" in notes
     assert "'name' may identify a person" in notes
     assert "'patient_number' repeats, up to 4 rows for one value" in notes
 
@@ -287,7 +292,7 @@ def test_rows_that_are_alike_are_counted(tmp_path):
 def test_only_the_check_that_reads_labels_finds_a_column_that_reveals_them(tmp_path):
     found = loaded(tmp_path, {"code": lambda i: "x" if i % 3 else "y", "noise": lambda i: i * 13 % 17})
     [line] = user_tables.diagnostics(found.features, found.names, found.labels)
-    assert line.startswith("'code=y' alone tells the label of 100% of the rows")
+    assert line.startswith("'code=y' alone reveals the label of 100% of the rows")
     assert not any("tells the label of" in note for note in found.notes)
     shuffled = np.random.default_rng(1).permutation(found.labels)
     assert user_tables.diagnostics(found.features, found.names, shuffled) == []
@@ -339,7 +344,7 @@ def test_a_frame_is_understood_as_a_file_is(tmp_path):
     assert found.names == ("age", "sex=m", "bmi", "bmi missing")
     assert (len(found), found.label_space.classes) == (ROWS - 1, ("no", "yes"))
     assert found.features[9].tolist() == [20 + 70 % 31, 0, 22.5, 1]
-    assert "left out 'row': an identifier (--keep row if it is none)" in found.notes
+    assert "left out 'row': an identifier (--keep row if it is not one)" in found.notes
     with pytest.raises(ConfigurationError, match=r"^X: column 'bmi' holds numbers, but 'low' in row 3;"):
         user_tables.from_arrays(frame.assign(bmi=[1.5, 2.5, "low", 3.5] * 10), labels)
     with pytest.raises(ConfigurationError, match=r"^X: column 'bmi' is empty in 50%"):

@@ -90,7 +90,7 @@ def test_the_sheet_with_the_label_is_read(tmp_path):
     about, data = ([("made by", "hand"), ("in", 2026)], "B2"), ([NAMES, *ROWS], "C41")
     check(workbook(tmp_path / "one.xlsx", {"Data": data}))
     found = check(workbook(tmp_path / "two.xlsx", {"About": about, "Data": data}))
-    assert found.findings[0].text == "sheet 'Data' is read; 2 are there"
+    assert found.findings[0].text == "sheet 'Data' is read; the workbook has 2 sheets"
     book = workbook(tmp_path / "three.xlsx", {"2025": data, "2026": data})
     assert "2 sheets hold tables: '2025', '2026'; choose one with --sheet NAME" in refused(book)
     check(book, sheet="2026")
@@ -140,7 +140,7 @@ def test_files_that_would_fill_memory_are_refused_early(tmp_path, monkeypatch):
     assert "a line is longer than 8 MiB" in refused(tmp_path / "line.csv")
     monkeypatch.setattr("p2p_labeldp.data.user_tables.records.MAX_CELLS", 100)
     (tmp_path / "rows.csv").write_text(TEXT)
-    assert "40 rows of 3 columns; with so many columns, 33 rows are possible" in refused(tmp_path / "rows.csv")
+    assert "40 rows of 3 columns; the maximum for so many columns is 33 rows" in refused(tmp_path / "rows.csv")
 
 
 @pytest.mark.parametrize(

@@ -76,7 +76,7 @@ async def test_a_response_above_the_maximum_length_is_not_accepted():
         async with client(max_body_bytes=6) as c:
             assert await c.post(ADA, fake, b"ab", timeout=60) == b"answer"
         async with client(max_body_bytes=5) as c:
-            with pytest.raises(PeerUnreachable, match="body of 6 bytes; 5 are accepted"):
+            with pytest.raises(PeerUnreachable, match="body of 6 bytes; at most 5 are accepted"):
                 await c.post(ADA, fake, b"ab", timeout=60)
 
 

@@ -106,7 +106,7 @@ async def test_an_exception_of_the_handler_becomes_a_signed_refusal_and_the_serv
 
 async def test_an_address_in_use_is_a_configuration_error():
     async with listening() as (_, ben):
-        with pytest.raises(ConfigurationError, match=f"address: 127.0.0.1:{ben.port} can't be listened on"):
+        with pytest.raises(ConfigurationError, match=f"address: cannot listen on 127.0.0.1:{ben.port}"):
             await HttpServer(EVE, lambda sender, body: b"").start("127.0.0.1", ben.port)
 
 

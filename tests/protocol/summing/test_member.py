@@ -195,7 +195,7 @@ def test_a_list_below_the_minimum_is_refused_and_would_give_a_sum_with_too_littl
         one.terms = replace(one.terms, group=Group(9, 0.4, 0.1))  # the learner's own idea of the minimum
         return one.run(dict.fromkeys((6, 7, 8), Step.MASKING)).total.tolist() == one.values[:6].sum(axis=0).tolist()
 
-    with pytest.raises(ProtocolError, match="enough noise takes 9"):
+    with pytest.raises(ProtocolError, match="needs the noise of at least 9"):
         short()
     monkeypatch.setattr(Member, "_check_minimum", lambda *_: None)
     assert short()

@@ -240,5 +240,7 @@ def test_the_layout_does_not_matter_but_a_repeated_key_is_refused(one):
     ):
         assert odd != text
         (directory / "guarantee.json").write_text(odd)
-        with pytest.raises(ConfigurationError, match="has keys or values that a statement cannot have"):
+        with pytest.raises(
+            ConfigurationError, match="has keys or values that are not part of the format of a guarantee statement"
+        ):
             verify(directory)

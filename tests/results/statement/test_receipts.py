@@ -127,8 +127,8 @@ def test_a_peers_receipt_that_contradicts_the_statement_fails(kept, another):
     stranger = receipt_of(scene, directory, 1)
     other_flip = replace(own, flips=dict.fromkeys(own.flips, 0.2))
     cases = {
-        "belongs to another round than the statement": its,
-        "with another probability": other_flip,
+        "belongs to another round, not to the round in the statement": its,
+        "disagree on the flip probability": other_flip,
         "belongs to peer": replace(own, receipt=stranger.receipt),
         "signature does not verify": replace(own, receipt=altered(own.receipt)),
     }

@@ -107,7 +107,7 @@ def test_an_invalid_complete_line_is_refused_and_not_changed(tmp_path):
 
 
 def test_two_sweeps_at_once_do_not_share_a_directory(tmp_path):
-    with opened(tmp_path), pytest.raises(ConfigurationError, match="another process measures there"), opened(tmp_path):
+    with opened(tmp_path), pytest.raises(ConfigurationError, match="in use by another measurement"), opened(tmp_path):
         pytest.fail("it was opened twice")
     with opened(tmp_path):
         pass
@@ -128,7 +128,7 @@ def test_processes_give_the_same_rows(tmp_path):
     ("rest", "line"),
     [
         ({"sizes": []}, "sizes: none given"),
-        ({"sizes": [4, 1]}, "sizes: 1 given; 2 to 1000000"),
+        ({"sizes": [4, 1]}, "sizes: 1 given; each size must be from 2 to 1000000"),
         ({"jobs": 0}, "jobs: 0 given"),
         ({"jobs": True}, "jobs: True given"),
     ],

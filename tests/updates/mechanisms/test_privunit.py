@@ -264,5 +264,5 @@ def test_parameters_that_reveal_nothing_or_everything_are_refused(gamma, p):
 
 
 def test_an_unknown_calibration_is_refused():
-    with pytest.raises(ConfigurationError, match="calibration: 'best' given; exact and theorem1 are possible"):
+    with pytest.raises(ConfigurationError, match="calibration: 'best' given; it must be exact or theorem1"):
         PrivUnit2.calibrated(dimension=3, epsilon=1.0, calibration="best")

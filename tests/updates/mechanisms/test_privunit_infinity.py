@@ -196,9 +196,9 @@ def test_points_outside_the_cube_and_nan_are_refused():
     mechanism, rng = PrivUnitInfinity.calibrated(dimension=2, epsilon=1.0), np.random.default_rng(5)
     assert mechanism.privatise(np.array([1, -1]), rng).shape == (2,)
     for bad in (1.0000001, -3.0):
-        with pytest.raises(ConfigurationError, match="-1 to 1 is possible"):
+        with pytest.raises(ConfigurationError, match="-1 to 1"):
             mechanism.privatise(np.array([0.0, bad]), rng)
-        with pytest.raises(ConfigurationError, match="-1 to 1 is possible"):
+        with pytest.raises(ConfigurationError, match="-1 to 1"):
             mechanism.privatise_many(np.array([[0.0, bad]]), rng)
     for bad in (math.nan, math.inf):
         with pytest.raises(ConfigurationError, match="NaN or infinite"):
@@ -211,7 +211,7 @@ def test_points_outside_the_cube_and_nan_are_refused():
 def test_impossible_thresholds_are_refused(k):
     good = PrivUnitInfinity(dimension=5, epsilon=1.0, threshold_agreements=3, epsilon_exact=1.0)
     assert good.m > 0
-    with pytest.raises(ConfigurationError, match=r"threshold_agreements: .* given; an integer from 3 to 5 is possible"):
+    with pytest.raises(ConfigurationError, match=r"threshold_agreements: .* given; it must be an integer from 3 to 5"):
         PrivUnitInfinity(dimension=5, epsilon=1.0, threshold_agreements=k, epsilon_exact=1.0)
 
 

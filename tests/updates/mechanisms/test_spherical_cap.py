@@ -87,7 +87,7 @@ def test_log_beta_half_follows_lgamma_where_lgamma_is_accurate_and_goes_beyond()
 @pytest.mark.parametrize("dimension", [0, -1, 2.0, True, 10**8 + 1])
 def test_impossible_dimensions_are_refused(dimension):
     assert cap(1, -1.0).dimension == 1
-    with pytest.raises(ConfigurationError, match=r"dimension: .* given; an integer from 1 to 100000000"):
+    with pytest.raises(ConfigurationError, match=r"dimension: .* given; it must be an integer from 1 to 100000000"):
         cap(dimension, -1.0)
 
 

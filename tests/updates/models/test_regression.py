@@ -91,5 +91,5 @@ def test_impossible_models_are_refused(features, classes, field):
 
 
 def test_an_unknown_model_is_refused_by_name():
-    with pytest.raises(ConfigurationError, match=r"^model: 'oracle' given; one of logistic_regression"):
+    with pytest.raises(ConfigurationError, match=r"^model: 'oracle' given; it must be one of logistic_regression"):
         build("oracle", features=1, classes=2)

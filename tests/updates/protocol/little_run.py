@@ -183,4 +183,4 @@ def play(of=MANIFEST, *, peers=None, until=200.0, disk=None, averaging=averager,
 
 
 def nothing_finite(_parameters):
-    raise ConfigurationError("an entry is NaN or infinite; finite numbers are possible", field="update")
+    raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="update")

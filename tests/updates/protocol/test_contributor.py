@@ -247,7 +247,7 @@ def test_forged_openings_are_not_answered():
     ("policy", "about"),
     [
         (UpdatePolicy(epsilon=5.9), "epsilon 6 of a report above 5.9"),
-        (UpdatePolicy(classes=("b", "a")), "other classes"),
+        (UpdatePolicy(classes=("b", "a")), "classes of the run differ"),
         (UpdatePolicy(features=3), "2 features instead of 3"),
         (UpdatePolicy(learner=bytes(32)), "instead of 0000"),
     ],
