@@ -2,6 +2,7 @@
 
 import asyncio
 import gc
+import os
 import re
 
 import numpy as np
@@ -21,6 +22,8 @@ settings.register_profile("unhurried", deadline=None, suppress_health_check=[Hea
 settings.load_profile("unhurried")
 
 gc.set_threshold(50_000)  # allocations between garbage collections; with the default of 700, tests take 5 % longer
+# No test needs a public certificate authority. Loading them would cost each started process 80 ms.
+os.environ["SSL_CERT_FILE"] = os.devnull
 
 ON_BOTH_LOOPS = re.compile(r"(^|\.)network\.(http\.|test_host$)")
 
@@ -100,6 +103,12 @@ def _labels(feature, noise, num_classes):
 def study_of():
     """Returns ``make_study``."""
     return make_study
+
+
+@pytest.fixture
+def without_figure_files(monkeypatch):
+    """Skips rendering, which takes a second, in tests that do not read the figure."""
+    monkeypatch.setattr("p2p_labeldp.reports.plots.FORMATS", ())
 
 
 @pytest.fixture

@@ -36,6 +36,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept[::-1]] == rows
 
 
+@pytest.mark.usefixtures("without_figure_files")
 def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     told(capsys, tmp_path)
     before = (tmp_path / "measure.jsonl").read_text()
@@ -58,6 +59,7 @@ def test_stdout_has_only_the_json_object(capsys, tmp_path):
     assert rows[0]["paper_epsilon"] == "inf"
 
 
+@pytest.mark.usefixtures("without_figure_files")
 def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     rows = json.loads(told(capsys, tmp_path, "--json", "--quiet").out)["rows"]
     printed = told(capsys, tmp_path, "--quiet").out.splitlines()[3:5]

@@ -145,6 +145,7 @@ def test_the_flip_is_passed_to_a_factory_and_compared_with_that_of_an_object(min
     assert own_mechanism.load(mine("made"), flip_probability=0.3).flip_probability == 0.2
 
 
+@pytest.mark.usefixtures("without_figure_files")
 def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, mine, tmp_path):
     asked = ["measure", "--set", "mechanism.flip_probability=0.1", "--sizes", "16", "--trials", "20000", "--json"]
     asked += ["--out", str(tmp_path / "out")]
