@@ -294,6 +294,9 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "protocol.peer.resampling": {
         "answer_info": "protocol.report",
     },
+    "protocol.peer.state": dict.fromkeys(
+        ("ASK_TRIES", "TIMED_TRIES", "FASTEST_AGAIN", "SLOWEST_AGAIN"), "protocol.peer.timeouts"
+    ),
     "protocol.peer.update_ledger": {
         "UpdatePolicy": "updates.protocol.policy",
     },

@@ -184,9 +184,9 @@ class RoundedGaussian:
             height, bits = (height << 64) + int(words(1)[0]), bits + 64
 
     def _layers(self) -> tuple[list[int], list[Decimal], list[int]]:
-        """Returns each ziggurat layer's width, lower edge, and number of positions that lie wholly below the density.
+        """Returns each ziggurat layer's width, lower edge, and the width of its part that is wholly under the density.
 
-        Decimal arithmetic gives the same tables, and so the same noise from the same words, on every platform.
+        Decimal arithmetic gives the same tables, and so the same noise from the same random bits, on every platform.
         """
         widths, floors, sure = [self.reach], [Decimal(0)], []
         with localcontext(prec=40):

@@ -125,7 +125,8 @@ def opened(text: str) -> Invitation:
         raise ConfigurationError("the invitation does not have one id for each relay; ask for a new one", field=FIELD)
     if added.learner in (*added.relays, signed.peer_id.hex()):
         raise ConfigurationError(
-            "the learner's key is also that of the office or a relay; the learner must be a separate party",
+            "the learner has the same key as a relay or as the office that signed the invitation; the learner must "
+            "be a separate party",
             field="learner.id",
         )
     check_flip_probability(added.flip_probability, len(study.classes))

@@ -121,7 +121,10 @@ class Site:
                 self._round = SiteRound(state, agreed, self.routes)
                 await self._run_round(self._round)
             elif state.spent():
-                raise LabelAlreadyReleased("labels were already exchanged in a round that is not known to be void")
+                raise LabelAlreadyReleased(
+                    "this site cannot join another round: it already exchanged labels, and has no proof that the "
+                    "sites voted to cancel that round"
+                )
             elif state.attempts() >= self._study.attempts:
                 void = counted(state.attempts(), "void round")
                 return Ending(Exit.SPENT, f"no report after {void}, the most that the study allows. Labels spent")

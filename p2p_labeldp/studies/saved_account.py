@@ -32,10 +32,10 @@ class SavedAccount(msgspec.Struct, frozen=True, kw_only=True):
         try:
             saved = msgspec.json.decode(text, type=cls)
         except (msgspec.MsgspecError, LabelDPError) as exc:
-            raise ConfigurationError(f"not an account: {exc}", field="text") from exc
+            raise ConfigurationError(f"not the JSON of an Accountant: {exc}", field="text") from exc
         counted = {index for subset in saved.together for index in subset}
         if not saved.together or counted != set(range(len(saved.releases))):
             raise ConfigurationError(
-                "not an account: its list of releases does not match its field 'together'", field="text"
+                "not the JSON of an Accountant: its list of releases does not match its field 'together'", field="text"
             )
         return saved

@@ -8,8 +8,9 @@ bounds.
     a uniform direction of R^d                 direction of the sum of the releases. For one release of PrivUnit2 or
                                                PrivUnitG it is the best guess, because the most likely directions form
                                                a cap around the output. Otherwise it is one adversary among many.
-    a uniform set of m of N = d words, as a    of all sets of m words, the one that most likely has few enough wrong
-    vector of signs: 1 for a member, else -1   words, by the posterior of every set. It is the best guess.
+    m words drawn uniformly from a dictionary  the set of m words with the highest posterior probability of a breach,
+    of d words; entry i is 1 if word i was     which means that at most ``wrong`` of its words are not in the true set.
+    drawn, otherwise -1                        It is the best guess.
 
 Where the posterior probability of each guess is known, its mean is returned beside the observed share of breaches. The
 two differ if a mechanism's samples do not have the density that it states.

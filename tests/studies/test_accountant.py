@@ -129,7 +129,7 @@ def test_an_account_survives_as_json_without_the_ids_of_peers():
     again.labels(cluster_size=40, epsilon=1.0, peers=["dot"])  # may be any of the earlier ones
     assert again.epsilon() > spent.epsilon()
     for broken in ("{}", "[", text.replace("[1]", "[7]"), text.replace('"size":40', '"size":0')):
-        with pytest.raises(ConfigurationError, match="text: not an account"):
+        with pytest.raises(ConfigurationError, match="text: not the JSON of an Accountant"):
             Accountant.from_json(broken)
 
 

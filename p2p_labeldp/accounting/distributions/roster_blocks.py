@@ -302,7 +302,7 @@ def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Flo
 def _divergences(
     low: Ints, unlike: Ints, flip: Floats, epsilon: float, reports: Ints, cut: Floats
 ) -> tuple[Floats, Floats]:
-    """Returns delta(eps) for each number of ``reports``, shape (n, nodes), drawn from ``low`` members.
+    """Returns delta(eps) if ``reports[i, j]`` reports are drawn from ``low[i]`` members, for all i and j.
 
     Apart from the victim and ``unlike`` others, all members have the same label.
 

@@ -79,7 +79,7 @@ def of_pair(pair: Pair) -> Floats:
 
 
 def is_affordable(cluster: Cluster) -> bool:
-    """Returns whether ``of_cluster`` evaluates the cluster itself, not an upper bound."""
+    """Returns whether the cluster's profile is cheap to compute. If not, ``of_cluster`` uses a looser bound."""
     return accounted(cluster, MOST_VARIANCE) == cluster
 
 

@@ -9,7 +9,8 @@ from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Message
 from p2p_labeldp.protocol.peer import probes
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.probes import Probing
-from p2p_labeldp.protocol.peer.state import SLOWEST_AGAIN, Participant, PeerState
+from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.peer.timeouts import SLOWEST_AGAIN
 from p2p_labeldp.protocol.stored_events import AnsweredWith, AskedFor, HeldBox, ReadyWith
 
 ASK_SHARES = 0.5, 0.75  # part of the exchange phase in which peers send their first request; all have a roster by then
@@ -129,10 +130,10 @@ class ExchangePhase:
         return answer
 
     def on_last_quarter(self, now: float) -> None:
-        """Detects a suspended process. If this timer fires after the exchange deadline, the process was suspended
-        before all members had sent their requests, and some may have no answer. Then the peer is not ready.
+        """Detects a suspended process. The timer is due when all members have sent their first label request.
 
-        A shorter delay does no harm: requests that arrived meanwhile are answered now, and later ones are repeated.
+        If it fires only after the exchange deadline, the peer may have missed requests, so it signs no ready record. A
+        delay that ends before the deadline does no harm: waiting requests are answered now, and others are repeated.
         """
         part = self._peer.my
         part.able = part.able and now <= self._peer.deadlines.exchange

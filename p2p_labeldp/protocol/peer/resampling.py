@@ -107,7 +107,7 @@ class Exchange:
         return self._flipped
 
     def release(self, *, peer: Name, now: float, label_space: str) -> Flipped:
-        """Returns the event that spends the label in this roster. ``label_space`` is the digest of the classes."""
+        """Returns the event that records the label's release. ``label_space`` is the digest of the classes."""
         return Flipped(
             peer=peer,
             at=now,

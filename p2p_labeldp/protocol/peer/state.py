@@ -26,20 +26,16 @@ from p2p_labeldp.events import Ended, Name, Outcome, Reason, Rejected
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
-from p2p_labeldp.protocol.machine import StateMachine, after
+from p2p_labeldp.protocol.machine import after
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import Report
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.peer.resampling import Exchange
+from p2p_labeldp.protocol.peer.timeouts import RetryingMachine
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import EndedIn
 from p2p_labeldp.randomness import Randomness
-
-ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
-TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
-# Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
-FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
 
 
 class PeerState(Enum):
@@ -76,7 +72,7 @@ class Part:
     since: float = 0.0  # when the roster was accepted
 
 
-class Participant(StateMachine):
+class Participant(RetryingMachine):
     """Setup and state of a peer in a round. ``Peer`` adds the phases.
 
     Args:
@@ -174,27 +170,6 @@ class Participant(StateMachine):
     def mistrust(self, exc: ProtocolError, now: float) -> None:
         """Records that an invalid message was rejected."""
         self.observe(Rejected(peer=self.name, at=now, about=cause(exc)))
-
-    @property
-    def repeat_seconds(self) -> float:
-        """Longest time until a failed request is repeated."""
-        return min(self.period, (self.deadlines.exchange - self.deadlines.join) / ASK_TRIES)
-
-    @property
-    def patience(self) -> float:
-        """Seconds after which a label request or probe without a reply is sent again."""
-        tries = TIMED_TRIES if self.timetable else ASK_TRIES
-        return (self.deadlines.exchange - self.deadlines.join) / tries
-
-    def answer_by(self, now: float) -> float:
-        """Returns until when a label request or probe that is sent ``now`` waits for its reply."""
-        return min(self.deadlines.exchange, now + self.patience)
-
-    def again(self, alarm: str, now: float, until: float) -> None:
-        """Sets the timer that repeats a failed request, unless this would be after ``until``."""
-        at = now + self.repeat_seconds * (FASTEST_AGAIN + (SLOWEST_AGAIN - FASTEST_AGAIN) * self.rng.random())
-        if at < until:
-            self.set_alarm(alarm, at)
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""

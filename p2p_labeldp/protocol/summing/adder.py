@@ -51,7 +51,7 @@ class Adder:
         terms: Parameters of the sum.
         keys: The learner's keys, which sign the lists of members.
         round_keys: Keys of this round, which decrypt masked vectors and secret shares.
-        dimension: Number of features that come with a vector.
+        dimension: Number of public features that each member sends beside its masked vector.
     """
 
     def __init__(self, terms: SumTerms, *, keys: KeyRing, round_keys: KeyRing, dimension: int = 0) -> None:

@@ -152,7 +152,7 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def threshold(self) -> dict[str, float]:
-        """The cap's threshold ``gamma``, as an entry of ``summary``."""
+        """The cap's threshold as ``{"gamma": value}``, which ``summary`` includes in its result."""
         return {"gamma": self.gamma}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:

@@ -6,16 +6,16 @@ For V uniform on the unit sphere of R^d, the density of T = <V, u> is (1 - t^2)^
     M = E[T; T >= gamma]        its moment: log M = a log(1 - gamma^2) - log(d-1) - log B(a, 1/2)
     P = gamma M h,              h = 2F1(d/2, 1; (d+1)/2; 1 - gamma^2)
 
-A cap is given by ``log_gap`` = log(1 - gamma^2) instead of gamma. Doubles next to 1 are too far apart: log_gap still
+A cap is given by ``log_gap`` = log(1 - gamma^2) instead of gamma. For a tiny cap, gamma rounds to 1, but log_gap
 distinguishes caps of mass e^-100000. All values are logarithms, and small values are sums of terms with the same sign.
 The mass is never calculated as 1 minus an incomplete beta function, because that rounds to 0.
 
-The ratio r = gamma P / M = gamma^2 h, threshold over mean cosine within the cap, says how close the mass is to the
-threshold. log r and log(1 - r) are both stored, each from the expansion in which it is not a difference:
+The ratio r = gamma P / M = gamma^2 h, threshold over mean cosine within the cap, is near 1 if most cosines are close
+to gamma. log r and log(1 - r) are both stored. To limit cancellation, the first formula that applies is used:
 
-    gamma^2 d < 4        P = 1/2 - gamma (1-gamma^2)^a / B * 2F1(a + 1/2, 1; 3/2; gamma^2), terms of one sign
     1 - gamma^2 < 1/2    1 - r = sum over n >= 1 of c_(n-1) (1-gamma^2)^n / (d + 2n - 1), c_n = (d/2)_n / ((d+1)/2)_n
-    between              h by its continued fraction
+    gamma^2 d < 4        P = 1/2 - gamma (1-gamma^2)^a / B * 2F1(a + 1/2, 1; 3/2; gamma^2), terms of one sign
+    otherwise            h by its continued fraction
 
 Source: Bhowmick et al., arXiv 1812.00984. The logarithmic forms are derived in this project and tested against 50-digit
 arithmetic.

@@ -1,0 +1,46 @@
+"""How long a peer waits for an answer, and when it repeats a request.
+
+The times are shares of the exchange phase. ``machine.MAX_SECONDS_A_SEND`` also limits the wait for each single request.
+"""
+
+from __future__ import annotations
+
+import random
+
+from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.protocol.manifest import Deadlines
+
+ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
+TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
+# Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
+FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
+
+
+class RetryingMachine(StateMachine):
+    """A state machine whose timeouts and retries fit the deadlines of its round."""
+
+    deadlines: Deadlines
+    timetable: bytes  # the learner's signed earlier deadlines; empty if those of the manifest apply
+    period: float  # seconds between gossip exchanges
+    rng: random.Random
+
+    @property
+    def repeat_seconds(self) -> float:
+        """Longest time until a failed request is repeated."""
+        return min(self.period, (self.deadlines.exchange - self.deadlines.join) / ASK_TRIES)
+
+    @property
+    def patience(self) -> float:
+        """Seconds after which a label request or probe without a reply is sent again."""
+        tries = TIMED_TRIES if self.timetable else ASK_TRIES
+        return (self.deadlines.exchange - self.deadlines.join) / tries
+
+    def answer_by(self, now: float) -> float:
+        """Returns until when a label request or probe that is sent ``now`` waits for its reply."""
+        return min(self.deadlines.exchange, now + self.patience)
+
+    def again(self, alarm: str, now: float, until: float) -> None:
+        """Sets the timer that repeats a failed request, unless this would be after ``until``."""
+        at = now + self.repeat_seconds * (FASTEST_AGAIN + (SLOWEST_AGAIN - FASTEST_AGAIN) * self.rng.random())
+        if at < until:
+            self.set_alarm(alarm, at)
