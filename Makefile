@@ -4,7 +4,7 @@ BIN := $(VENV)/bin
 BASE ?= p2p-labeldp-base
 # One thread per process, because idle threads spin. Bytecode is saved, because the tests start Python hundreds of times.
 TESTING := OPENBLAS_NUM_THREADS=1 OMP_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
-WORKERS := -n 6 --dist loadfile --no-loadscope-reorder
+WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
 
 .PHONY: help install versions demo docs check collect test test-oldest lint types soak soak-sites soak-containers clean
 

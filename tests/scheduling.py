@@ -12,7 +12,6 @@ WAITING = (
     "end_to_end/test_by_hand.py",
     "engines/processes/test_launcher.py",
     "network/test_peers.py",
-    "test_documents.py",
     "end_to_end/test_kills.py",
     "end_to_end/test_known_problems.py",
     "network/test_faulty_answers.py",
@@ -28,6 +27,9 @@ WAITING = (
 )
 """Files that wait for 20 s or more, roughly the longest first."""
 
+LONGEST = "tests/test_documents.py"
+"""File that computes for minutes. If it started last, one core would be idle at the end."""
+
 
 class WaitingOrComputing(LoadFileScheduling):
     """Replaces xdist's scheduler for ``--dist loadfile``."""
@@ -35,7 +37,7 @@ class WaitingOrComputing(LoadFileScheduling):
     def _assign_work_unit(self, node):
         waiting = [f"tests/{name}" for name in WAITING]
         if self.nodes.index(node) < COMPUTING_WORKERS:
-            preferred = [*(file for file in self.workqueue if file not in waiting), *waiting]
+            preferred = [LONGEST, *(file for file in self.workqueue if file not in waiting), *waiting]
         else:
             preferred = [*waiting, *self.workqueue]
         self.workqueue.move_to_end(next(file for file in preferred if file in self.workqueue), last=False)

@@ -10,6 +10,7 @@ import dataclasses
 import re
 import subprocess
 import threading
+import time
 from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -165,6 +166,7 @@ def captures(study_of, tmp_path_factory):
     place = tmp_path_factory.mktemp("taps")
 
     def play(name):
+        time.sleep(2.0 * rounds.index(name))  # eight interpreters that start at once stall the rounds of other tests
         (place / name).mkdir()
         TAP.round = place / name, name
         return name, Capture(study, launcher.play(study), *read(place / name))

@@ -79,7 +79,7 @@ async def test_client_and_server_can_use_tls(tmp_path):
 @pytest.mark.processes
 async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, study_of):
     both = loaded(tmp_path)
-    phases = {"deadlines": Deadlines(join=8.0, exchange=14.0, closing=20.0, report=22.0), "gossip_period": 0.3}
+    phases = {"deadlines": Deadlines(join=8.0, exchange=20.0, closing=26.0, report=28.0), "gossip_period": 0.3}
     study = study_of(seed=1, sizes=(4,), **phases)
     heard, listens = [], asyncio.get_running_loop().create_future()
     places = [(HOST, port) for port in free_ports(len(study))]
