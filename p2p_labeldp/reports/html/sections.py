@@ -204,7 +204,7 @@ def _clusters(run: SavedRun, key: str) -> str:
 def _guarantee(run: SavedRun, key: str) -> str:
     if not any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters):
         return ""
-    if run.mechanism == "masked_feature_sums":  # the curves of central mechanisms assume delta = 0
+    if run.mechanism == "masked_feature_sums":  # its result has one (epsilon, delta), which gives only a loose curve
         return ""
     found = privacy_curves.profile(run)
     everyone = dict(found.local)
