@@ -65,8 +65,8 @@ def test_events_of_dp_accounting_go_both_ways():
     for one in (event, spent.to_event()):
         there = PLDAccountant(dp.NeighboringRelation.REPLACE_ONE).compose(one)
         assert there.get_epsilon(1e-5) == pytest.approx(spent.epsilon(1e-5), rel=1e-3)
-    with pytest.raises(UnsupportedComposition, match="ZCDpEvent can't be composed"):
-        spent.compose(dp.ZCDpEvent(0.1))
+    with pytest.raises(UnsupportedComposition, match="UnsupportedDpEvent can't be composed"):
+        spent.compose(dp.UnsupportedDpEvent())
     spent.labels(cluster_size=50, flip_probability=0.05)
     with pytest.raises(UnsupportedComposition, match="use to_pld"):
         spent.to_event()
