@@ -153,3 +153,9 @@ def test_extra_reports_are_refused_against_a_coalition():
         release.delta("learner+1", 0.3)
     with pytest.raises(UnsupportedComposition):
         release.losses("learner+1")
+
+
+def test_fewer_reports_keep_the_bound_against_a_coalition():
+    clusters = (Members(size=20, flip_probability=0.05),)
+    fewer, usual = LabelRounds(clusters=clusters, reports=10), LabelRounds(clusters=clusters)
+    assert fewer.delta(LEARNER, 0.3) < fewer.delta("learner+1", 0.3) == usual.delta("learner+1", 0.3)

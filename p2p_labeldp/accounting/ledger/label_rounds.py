@@ -222,8 +222,8 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         )
 
     def _coalition(self, members: Members, colluders: int) -> Coalition:
-        if self.reports not in (None, members.size):
-            raise UnsupportedComposition("coalitions can be accounted for only with one report per member")
+        if self.reports is not None and self.reports > members.size:  # with fewer reports, the bound still holds
+            raise UnsupportedComposition("coalitions can be accounted for only with at most one report per member")
         return Coalition(
             cluster_size=members.size,
             colluders=colluders,
