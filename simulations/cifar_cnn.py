@@ -24,9 +24,12 @@ Expected accuracy after 200 rounds: .4465 without privacy; .2975, .3245, .3715, 
 50, 100, 250, 500; .105, .105, .0995, .104 with the sigma for the target, and at most .111 in any round; .099 at the
 start.
 
-Tolerance, set before the run: at least .36 without privacy, .22 at eps1 = 50 and .32 at 500; at most .04 less from one
-eps1 to the next, because one seed is one draw; at most .2 with the sigma for the target; at most .1 between drawn
-reports and moments.
+Tolerances of the accuracy, set before the run:
+
+- It is at least .36 without privacy, .22 at eps1 = 50 and .32 at 500.
+- It falls by at most .04 from one eps1 to the next, because one seed is one draw.
+- It is at most .2 with the sigma for the target.
+- It differs by at most .1 between drawn reports and moments.
 
     OPENBLAS_NUM_THREADS=1 python simulations/cifar_cnn.py [--quick] [--data-dir DIR] [--parts DIR] [--out DIR]
 

@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 settings.register_profile("unhurried", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("unhurried")
 
-gc.set_threshold(50_000)  # allocations between garbage collections; with the default of 700, tests take 5 % longer
+gc.set_threshold(50_000)  # allocations between garbage collections; the default of 700 makes tests slower
 # No test needs a public certificate authority. Loading them would cost each started process 80 ms.
 os.environ["SSL_CERT_FILE"] = os.devnull
 

@@ -148,7 +148,7 @@ class _Release:
                 "a permutation can be accounted for only with one report per member and without fresh flips"
             )
         if fresh and num_classes > 2:
-            raise UnsupportedComposition("rounds with fresh flips can be accounted for only for two classes")
+            raise UnsupportedComposition("rounds with fresh flips can be accounted for only with two classes")
 
     def learner(self, delta: float) -> Guarantee:
         size, f = self.size, self.flip

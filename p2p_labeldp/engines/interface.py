@@ -145,7 +145,7 @@ class EngineResult:
         facts: All public events, in the order of arrival.
         collected: Rosters and reports that the learner has at the end.
         messages: Number of requests and replies; None for an engine without messages.
-        bytes: Their size; None for an engine without a real network.
+        bytes: Total size of the messages. Only an engine with a real network measures it; others give None.
         seconds: Length of each phase.
     """
 

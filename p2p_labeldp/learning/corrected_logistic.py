@@ -123,7 +123,7 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         indices = order[at]
         if not (self.classes_[indices] == noisy).all():
             unknown = noisy[self.classes_[indices] != noisy][0]
-            raise ValueError(f"label {str(unknown)!r} is not one of the classes {self.classes_.tolist()}")
+            raise ValueError(f"label {np.asarray(unknown).item()!r} is not one of the classes {self.classes_.tolist()}")
         return indices
 
     def _minimise(self, features: npt.NDArray[Any], targets: npt.NDArray[np.float64]) -> Self:

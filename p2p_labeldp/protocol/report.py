@@ -22,7 +22,7 @@ from p2p_labeldp.protocol.wire import decode_payload
 def answer_info(round_id: bytes, roster: bytes, asker: bytes) -> bytes:
     """Returns the HPKE context (``info``) for encrypting a flipped label: purpose, round, roster and requesting peer.
 
-    It does not contain the peer that answers, so the learner cannot tell whose label it opens.
+    The context omits the answering peer, to hide from the learner whose label it opens.
     """
     return box_info("answer", round_id, roster, asker)
 

@@ -1,9 +1,12 @@
 """Explains guarantees to readers who do not know differential privacy.
 
-The texts state what the definition implies. (epsilon, delta)-label differential privacy limits every test of one label:
-if the test has false positives with probability a, it has true positives with probability at most
-min(e^eps a + delta, 1 - e^-eps (1 - a - delta)), even if it knows all features and the labels of all other people
-(Wasserman and Zhou, arXiv 0811.2501; Kairouz, Oh and Viswanath, arXiv 1311.0776, section 2).
+The texts state what (epsilon, delta)-label differential privacy implies for every test of one label. Let a be the
+test's probability of a false positive. Its probability of a true positive is then at most
+
+    min(e^eps a + delta, 1 - e^-eps (1 - a - delta)).
+
+The bound holds even if the test knows all features and the labels of all other people (Wasserman and Zhou,
+arXiv 0811.2501; Kairouz, Oh and Viswanath, arXiv 1311.0776, section 2).
 """
 
 from __future__ import annotations

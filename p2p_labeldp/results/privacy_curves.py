@@ -144,9 +144,9 @@ def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], flo
     """Returns delta as a function of epsilon against the learner alone, and whether it allows for missing answers."""
     f, s, num_classes = cluster.flip_probability, cluster.size, classes_of(cluster)
     if not _exchanged(run):
-        return (
-            None if math.isinf(cluster.epsilon) else lambda at: _implied_delta(cluster.epsilon, cluster.delta, at)
-        ), False
+        if math.isinf(cluster.epsilon):
+            return None, False
+        return (lambda at: _implied_delta(cluster.epsilon, cluster.delta, at)), False
     if f is None or f == 0 or _among_sites(run):
         return None, False
     classes = Classes(cluster_size=s, num_classes=num_classes, flip_probability=f)

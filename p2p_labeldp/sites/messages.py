@@ -218,11 +218,9 @@ def expect(data: bytes, kind: type[R]) -> R:
     reply = decode(data)
     if isinstance(reply, kind):
         return reply
-    raise (
-        Declined(reply.why)
-        if isinstance(reply, No)
-        else MalformedMessage(f"the reply is not of the type {kind.__name__}")
-    )
+    if isinstance(reply, No):
+        raise Declined(reply.why)
+    raise MalformedMessage(f"the reply is not of the type {kind.__name__}")
 
 
 def sign(record: Record, keys: Keys) -> bytes:

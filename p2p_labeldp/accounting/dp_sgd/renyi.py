@@ -5,10 +5,14 @@ differential privacy of the sampled Gaussian mechanism", 2019, section 3.3; eith
 
     (a - 1) RDP(a) = log sum over k of C(a, k) (1-q)^(a-k) q^k e^((k^2 - k) / (2 z^2)).
 
-For other orders we compute the equivalent integral, log E (1 - q + q e^((2x - 1) / (2 z^2)))^a over x ~ N(0, z^2), by
-the trapezoidal rule: the integrand is analytic up to |Im x| = pi z^2, so the error falls as e^(-2 pi^2 z^2 / h) with
-the step h. dp-accounting is not used, because its series for fractional orders does not always converge. It also sums
-integer orders in a loop and stops at order 1024, so it cannot prove an epsilon below log(1/delta)/1024.
+For other orders, the trapezoidal rule computes the equivalent integral over x ~ N(0, z^2):
+
+    log E (1 - q + q e^((2x - 1) / (2 z^2)))^a.
+
+The integrand is analytic up to |Im x| = pi z^2, so the error falls as e^(-2 pi^2 z^2 / h) with the step h.
+
+We avoid dp-accounting here, because its series for fractional orders can fail to converge. It also sums integer orders
+in a loop and stops at order 1024, so it cannot prove an epsilon below log(1/delta)/1024.
 """
 
 from __future__ import annotations

@@ -55,9 +55,8 @@ def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
     guessed = name in ("cp1252", "latin-1")
     if guessed:
         _check_damage(data)
-    return name, [
-        f"read as {name}, because the file is not UTF-8; if names look wrong, use --encoding"
-    ] if guessed else []
+    note = f"read as {name}, because the file is not UTF-8; if names look wrong, use --encoding"
+    return name, [note] if guessed else []
 
 
 def _check_damage(data: bytes) -> None:

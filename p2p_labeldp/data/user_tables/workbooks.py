@@ -71,9 +71,8 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: str | None) -> tuple
         raise ConfigurationError(
             f"{len(tables)} sheets hold tables: {listed}; choose one with --sheet NAME", field=SHEET
         )
-    return tables[0], [f"sheet {tables[0].name!r} is read; the workbook has {len(names)} sheets"] if len(
-        names
-    ) > 1 else []
+    note = f"sheet {tables[0].name!r} is read; the workbook has {len(names)} sheets"
+    return tables[0], [note] if len(names) > 1 else []
 
 
 def _has_column(sheet: CalamineSheet, label: str) -> bool:

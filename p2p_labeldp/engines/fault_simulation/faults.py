@@ -65,9 +65,12 @@ class Partition(Fault, frozen=True, tag="partition"):
 class Crash(Fault, frozen=True, tag="crash"):
     """A party crashes, as with ``kill -9``, at one of its effects: sending a request, or storing or logging an event.
 
-    It restarts ``away`` seconds later, or never if ``away`` is None; with ``moved``, at another address. ``effect`` is
-    the number of the effect, counted from 0 over all restarts. If ``about`` is not empty, only stored events with that
-    class name are counted. With ``before``, the party crashes before the effect is carried out, otherwise after it.
+    Args:
+        effect: Number of the effect, counted from 0 over all restarts.
+        about: If given, only stored events with this class name are counted.
+        before: Whether the party crashes before the effect is carried out, instead of after it.
+        away: Seconds until the party restarts. With None, it stays down.
+        moved: Whether the party restarts at another address.
     """
 
     party: int

@@ -3,7 +3,7 @@
 The learner's first request of a round contains the model. The round's id is the digest of this opening, so masks cancel
 only among peers that updated the same model. Each round has new mask keys, because a missing peer's key is revealed.
 
-These peers neither exchange their public keys nor save their state, so only the virtual engine can run them.
+Only the virtual engine can run this protocol, because it has no exchange of public keys and saves no state.
 """
 
 from __future__ import annotations
