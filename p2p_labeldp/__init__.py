@@ -28,6 +28,7 @@ from __future__ import annotations
 from importlib import import_module
 
 from p2p_labeldp import _old_names as _old_names  # lets old import paths work
+from p2p_labeldp._version import __version__
 
 TYPE_CHECKING = False  # importing `typing` would take longer than importing this package
 if TYPE_CHECKING:
@@ -44,8 +45,6 @@ if TYPE_CHECKING:
     from p2p_labeldp.studies.federation import federate
     from p2p_labeldp.studies.notebook import account, compare, measure, plan, simulate
     from p2p_labeldp.studies.released_labels import ReleasedLabels, release_labels
-
-__version__ = "0.1.0"
 
 __all__ = [
     "Accountant",

@@ -22,7 +22,7 @@ from typing import Annotated, Any
 
 import typer
 
-import p2p_labeldp
+from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.options.dashboard import Watchable
 from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
@@ -50,7 +50,7 @@ COMMANDS = (
 
 def _show_version(wanted: bool) -> None:
     if wanted:
-        typer.echo(f"{NAME} {p2p_labeldp.__version__}")
+        typer.echo(f"{NAME} {__version__}")
         raise typer.Exit
 
 

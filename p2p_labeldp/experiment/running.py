@@ -10,7 +10,7 @@ from functools import partial
 from importlib import metadata
 from typing import Any
 
-import p2p_labeldp
+from p2p_labeldp._version import __version__
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
@@ -169,7 +169,7 @@ def accuracy(
 def versions() -> dict[str, str]:
     """Returns the versions of the software that a result depends on."""
     found = {name.replace("-", "_"): metadata.version(name) for name in _VERSIONED}
-    return {"p2p_labeldp": p2p_labeldp.__version__, "python": platform.python_version(), **found}
+    return {"p2p_labeldp": __version__, "python": platform.python_version(), **found}
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-import p2p_labeldp
+from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.errors import RemoteProtocolError
 from p2p_labeldp.sites import roll_call
@@ -144,5 +144,5 @@ class Lobby:
                 yield f"by relay       {name}: {last.relayed[site]}"
             if last is not None and site in last.unexplained:
                 yield f"awaited        {name}: other sites reach it, but it has not answered the roll call"
-            if visit is not None and visit.version != p2p_labeldp.__version__:
-                yield f"version        {name}: {visit.version}; the learner has {p2p_labeldp.__version__}"
+            if visit is not None and visit.version != __version__:
+                yield f"version        {name}: {visit.version}; the learner has {__version__}"

@@ -7,7 +7,7 @@ import math
 import shutil
 import time
 
-import p2p_labeldp
+from p2p_labeldp._version import __version__
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
 from p2p_labeldp.errors import PrivacyError, RemoteProtocolError, RosterMismatch
 from p2p_labeldp.sites import codes, messages, opening, votes
@@ -89,7 +89,7 @@ class SiteLobby:
         needed = len(state.rows) * (ROW_BYTES + MEMBER_BYTES * len(state.sites.site_of))
         if (lacking := needed - shutil.disk_usage(state.directory).free) > 0:
             raise OSError(f"{str(state.directory)!r} needs {math.ceil(lacking / 1e6)} MB more disk space for a round")
-        hello = Hello(time.time(), p2p_labeldp.__version__, self._reach)
+        hello = Hello(time.time(), __version__, self._reach)
         status = await self._learner.ask(hello, Status)
         if status.number != state.sites.number:
             state.take_list((await self._learner.ask(Listed(state.sites.envelope), Listed)).sites)

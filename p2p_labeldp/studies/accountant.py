@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias, overload
 import numpy as np
 import numpy.typing as npt
 
-import p2p_labeldp
+from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import planning, targets
 from p2p_labeldp.accounting.ledger import composing, dp_events
 from p2p_labeldp.accounting.ledger.history import AnyRelease, History
@@ -310,7 +310,7 @@ class Accountant:
     def to_json(self) -> str:
         """Returns the releases and the budget, without any label or peer id."""
         saved = SavedAccount(
-            version=p2p_labeldp.__version__,
+            version=__version__,
             releases=self.parts,
             together=tuple(sorted(self._history.subsets)),
             seeded=self._seeded,

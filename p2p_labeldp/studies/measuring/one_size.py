@@ -15,8 +15,8 @@ from dataclasses import dataclass
 import msgspec
 import numpy as np
 
-import p2p_labeldp
 from p2p_labeldp import experiment, randomness
+from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import cluster as resampling
 from p2p_labeldp.accounting import published_bounds, shuffle, targets
 from p2p_labeldp.accounting.planning import roster_delta
@@ -204,7 +204,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
         accuracy_cluster_size=median_size,
         config_hash=config_hash(question.config),
         seed=question.seed,
-        version=p2p_labeldp.__version__,
+        version=__version__,
     )
 
 
