@@ -51,6 +51,22 @@ def _short_collections():
     gc.freeze()
 
 
+@pytest.fixture(autouse=True, scope="session")
+def _state_of_the_session(tmp_path_factory):
+    """Keeps fixtures that outlive a test, and the processes that they start, out of the user's state directory."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+        yield
+
+
+@pytest.fixture
+def own_state(monkeypatch, tmp_path_factory):
+    """Gives a test a state directory that no other test has used, and returns its path. It does not exist yet."""
+    base = tmp_path_factory.mktemp("state")
+    monkeypatch.setenv("XDG_STATE_HOME", str(base))
+    return base / "p2p-labeldp"
+
+
 SIZES = (5, 12, 23, 40)  # unequal; the first is the minimum size of a cluster
 
 

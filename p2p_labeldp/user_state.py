@@ -1,0 +1,22 @@
+"""Locates the directory for what this package must remember between commands, whatever the working directory."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+
+def state_directory() -> Path:
+    """Returns ``$XDG_STATE_HOME/p2p-labeldp``, by default in ``~/.local/state``. Creates it, for the user alone.
+
+    Raises:
+        OSError: The user has no home directory, or the directory cannot be created. Both are usual in containers.
+    """
+    base = os.environ.get("XDG_STATE_HOME", "")
+    if not os.path.isabs(base):  # a relative path would give each working directory its own state
+        base = os.path.expanduser("~/.local/state")
+    if not os.path.isabs(base):
+        raise FileNotFoundError("the user has no home directory, and XDG_STATE_HOME is not set")
+    directory = Path(base, "p2p-labeldp")
+    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+    return directory
