@@ -53,6 +53,7 @@ MODULES = {
     "cli.owndata": "cli.output.table_notes",
     "cli.progress": "cli.output.progress",
     "cli.reconstruction": "cli.account_reconstruction",
+    "cli.simulate": "cli.faults",
     "cli.subject": "cli.options.data_source",
     "cli.tls": "cli.options.tls",
     "clustering": "data.clustering",

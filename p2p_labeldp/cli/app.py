@@ -21,6 +21,7 @@ from importlib import import_module
 from typing import Annotated, Any
 
 import typer
+from typer.core import TyperGroup
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.options.dashboard import Watchable
@@ -40,12 +41,31 @@ HELP = (
     " of a random member of their cluster; a learner trains on the reports."
     "\n\nExample:\n\n    p2p-labeldp run breast-cancer"
 )
-COMMANDS = (
-    *("look", "run", "predict", "federate", "view", "report", "verify", "measure", "compare", "configs"),
-    *("plan", "audit", "learner", "peer", "invite", "join", "admit", "relay", "shard", "keygen", "enrol"),
-    *("simulate", "doctor", "examples", "data", "account", "deploy", "manifest"),
-)
-"""Modules of this package, in the order of ``--help``. Each has ``HELP``, and ``command`` or an ``app`` of several."""
+_GROUPS = {
+    "Simulate": ("run", "compare", "federate", "faults", "configs", "data"),
+    "Measure privacy": ("measure", "audit", "account", "plan"),
+    "Tables and results": ("look", "report", "predict", "verify", "view"),
+    "Deploy": ("deploy", "doctor", "learner", "peer", "shard", "keygen", "enrol", "manifest", "examples"),
+    "Study among sites": ("invite", "join", "admit", "relay"),
+}
+"""Commands under each heading of ``--help``. Each is a module with ``HELP``, and ``command`` or an ``app``."""
+_RENAMED = {"simulate": "faults"}
+"""Former name of a command: its name now. The former name works, and ``--help`` does not list it."""
+COMMANDS = (*(name for names in _GROUPS.values() for name in names), *_RENAMED)
+"""Names of all commands."""
+
+
+class _Grouped(TyperGroup):
+    """The program, whose help lists the commands under headings."""
+
+    def format_commands(self, ctx: Any, formatter: Any) -> None:
+        """Lists each command with the first line of its help. A narrow terminal wraps the line, and cuts nothing."""
+        width = max(map(len, COMMANDS))
+        for heading, names in _GROUPS.items():
+            with formatter.section(heading):
+                formatter.write_dl(
+                    [(name.ljust(width), (self.commands[name].help or "").partition("\n")[0]) for name in names]
+                )
 
 
 def _show_version(wanted: bool) -> None:
@@ -67,20 +87,21 @@ def _application(usable: Container[str]) -> typer.Typer:
     program = typer.Typer(
         name=NAME,
         help=HELP,
+        cls=_Grouped,
         callback=_options,
         add_completion=False,
         rich_markup_mode=None,  # plain help: it imports nothing and reads the same everywhere
         pretty_exceptions_enable=False,
     )
     for name in COMMANDS:
-        module = import_module(f"p2p_labeldp.cli.{name}")
+        module = import_module(f"p2p_labeldp.cli.{_RENAMED.get(name, name)}")
         if name not in usable:
             program.command(name, help=module.HELP)(lambda: None)
         elif hasattr(module, "app"):
             program.add_typer(module.app, name=name)
         else:
             command_class = Watchable if name in ("run", "learner") else None
-            program.command(name, help=module.HELP, cls=command_class)(module.command)
+            program.command(name, help=module.HELP, cls=command_class, hidden=name in _RENAMED)(module.command)
     return program
 
 

@@ -15,7 +15,7 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Look
 
-HELP = """Show how a table is read, its problems, and the command to continue with.
+HELP = """Show how a table is read, its problems, and the next command.
 
 FILE is a table with a header line and one row for each person: CSV or text, Excel, LibreOffice, Parquet, Stata, SPSS or
 SAS. It can be packed as gz or zip. It is not changed, and nothing is run. --label names the column to protect.

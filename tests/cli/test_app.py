@@ -11,6 +11,7 @@ from cli.printing import complaint
 import p2p_labeldp
 from p2p_labeldp import experiment
 from p2p_labeldp.cli import main
+from p2p_labeldp.cli.app import COMMANDS
 from p2p_labeldp.errors import PeerUnreachable
 from p2p_labeldp.experiment import run_round
 
@@ -133,9 +134,26 @@ def test_help_has_an_example(capsys):
         assert f"    p2p-labeldp {' '.join(command)}".rstrip() in out
         assert "Example" in out
         assert err == ""
+
+
+def test_help_lists_every_command_once_in_five_groups_with_one_whole_line(capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "80")
     main(["--help"])
-    listed = capsys.readouterr().out.partition("Commands:")[2].split()
-    assert {"run", "configs"} <= set(listed)
+    groups = [group.splitlines() for group in capsys.readouterr().out.split("\n\n")[-5:]]
+    headings = ["Simulate:", "Measure privacy:", "Tables and results:", "Deploy:", "Study among sites:"]
+    assert [group[0] for group in groups] == headings
+    lines = [line for group in groups for line in group[1:]]
+    assert sorted(line.split()[0] for line in lines) == sorted(set(COMMANDS) - {"simulate"})
+    assert all(line.endswith(".") and not line.endswith("...") for line in lines)
+
+
+def test_a_narrow_terminal_cuts_no_line_of_the_help(capsys, monkeypatch):
+    words = []
+    for columns in ("80", "50"):
+        monkeypatch.setenv("COLUMNS", columns)
+        main(["--help"])
+        words.append(capsys.readouterr().out.split())
+    assert words[0] == words[1]
 
 
 def test_version_is_that_of_the_package(capsys):

@@ -1,4 +1,4 @@
-"""``simulate`` repeats a seed, searches many seeds, and refuses impossible options in one line."""
+"""``faults`` repeats a seed, searches many seeds, and refuses impossible options in one line."""
 
 import json
 
@@ -8,38 +8,43 @@ from p2p_labeldp.cli import main
 from p2p_labeldp.protocol import report
 
 
-def simulate(capsys, *arguments):
-    status = main(["simulate", *arguments])
+def faults(capsys, *arguments):
+    status = main(["faults", *arguments])
     out = capsys.readouterr()
     return status, out.out, out.err
 
 
 def test_same_seed_gives_the_same_trace(capsys):
-    status, out, _ = simulate(capsys, "--seed", "7", "--faults", "any", "--json")
+    status, out, _ = faults(capsys, "--seed", "7", "--faults", "any", "--json")
     record = json.loads(out)
     assert status == 0
     assert record["seed"] == 7
     assert record["broken"] == []
     assert record["shrunk"] is None
-    assert json.loads(simulate(capsys, "--seed", "7", "--json")[1])["trace_hash"] == record["trace_hash"]
-    assert json.loads(simulate(capsys, "--seed", "8", "--json")[1])["trace_hash"] != record["trace_hash"]
+    assert json.loads(faults(capsys, "--seed", "7", "--json")[1])["trace_hash"] == record["trace_hash"]
+    assert json.loads(faults(capsys, "--seed", "8", "--json")[1])["trace_hash"] != record["trace_hash"]
+
+
+def test_the_former_name_of_the_command_gives_the_same_output(capsys):
+    assert main(["simulate", "--seed", "7"]) == 0
+    assert capsys.readouterr().out == faults(capsys, "--seed", "7")[1]
 
 
 def test_many_seeds_are_searched(capsys):
-    status, out, _ = simulate(capsys, "--seed", "1", "--faults", "network", "--scenarios", "3", "--json")
+    status, out, _ = faults(capsys, "--seed", "1", "--faults", "network", "--scenarios", "3", "--json")
     record = json.loads(out)
     assert status == 0
     assert (record["scenarios"], record["failed"], record["failures"]) == (3, False, [])
-    assert "every invariant holds" in simulate(capsys, "--seed", "1", "--scenarios", "3")[1]
+    assert "every invariant holds" in faults(capsys, "--seed", "1", "--scenarios", "3")[1]
 
 
 def test_violated_invariant_is_printed_with_seed_and_sufficient_faults(capsys, monkeypatch):
     monkeypatch.setattr(report, "check_receipt", lambda *_, **__: None)
-    status, out, _ = simulate(capsys, "--seed", "0", "--faults", "learner", "--scenarios", "12")
+    status, out, _ = faults(capsys, "--seed", "0", "--faults", "learner", "--scenarios", "12")
     replay = next(line for line in out.splitlines() if line.startswith("replay"))
     assert status == 1
     seed, kept = replay.split("--seed ")[1].split()[0], replay.split("'")[1]
-    status, out, _ = simulate(capsys, "--seed", seed, "--faults", "learner", "--only", kept)
+    status, out, _ = faults(capsys, "--seed", seed, "--faults", "learner", "--only", kept)
     assert status == 1
     assert "reported without a receipt for its report" in out
     assert "false_receipts" in out
@@ -57,7 +62,7 @@ def test_violated_invariant_is_printed_with_seed_and_sufficient_faults(capsys, m
     ],
 )
 def test_bad_input_is_one_line(capsys, arguments, named):
-    status, out, err = simulate(capsys, *arguments)
+    status, out, err = faults(capsys, *arguments)
     assert status == 2
     assert out == ""
     assert err.count("\n") == 1

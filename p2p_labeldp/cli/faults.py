@@ -1,4 +1,4 @@
-"""``simulate``: runs rounds with injected faults and checks the protocol's invariants."""
+"""``faults``: runs rounds with injected faults and checks the protocol's invariants."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.engines.fault_simulation.scenario import ScenarioResult
     from p2p_labeldp.engines.fault_simulation.search import Failure, Summary
 
-HELP = """Simulate rounds with injected faults.
+HELP = """Inject faults into simulated rounds and check the protocol.
 
 Each scenario is a round of 5 to 15 peers and has one seed. The same seed always gives the same faults and the same
 trace hash. After each round the protocol's invariants are checked. If one is violated, the command looks for the few
@@ -23,10 +23,10 @@ faults that suffice, prints the command that repeats them, and ends with exit st
 Examples:
 
 \b
-    p2p-labeldp simulate --seed 285 --faults any
-    p2p-labeldp simulate --seed 0 --faults crashes --scenarios 300
-    p2p-labeldp simulate --seed 285 --faults any --only 0,2   # two of its faults
-    p2p-labeldp simulate --mechanism masked_counts --scenarios 20
+    p2p-labeldp faults --seed 285 --faults any
+    p2p-labeldp faults --seed 0 --faults crashes --scenarios 300
+    p2p-labeldp faults --seed 285 --faults any --only 0,2   # two of its faults
+    p2p-labeldp faults --mechanism masked_counts --scenarios 20
 """
 
 MAX_SCENARIOS = 10**6
@@ -57,7 +57,7 @@ def command(
         bool, typer.Option("--early-endings", help="End each phase when all peers are done.")
     ] = False,
 ) -> int:
-    """Runs ``p2p-labeldp simulate``, which ``HELP`` describes."""
+    """Runs ``p2p-labeldp faults``, which ``HELP`` describes."""
     if not 1 <= scenarios <= MAX_SCENARIOS:
         raise ConfigurationError(f"{scenarios} given; it must be from 1 to {MAX_SCENARIOS}", field="--scenarios")
     from p2p_labeldp.engines.fault_simulation import presets
@@ -144,5 +144,5 @@ def _summary(found: Summary, *, mechanism: str, early_endings: bool) -> list[str
     for failure in found.failures:
         kept = ",".join(map(str, failure.kept))
         lines += [f"BROKEN      seed {failure.seed}: {line}" for line in failure.broken]
-        lines.append(f"replay      p2p-labeldp simulate --seed {failure.seed} {options} --only '{kept}'")
+        lines.append(f"replay      p2p-labeldp faults --seed {failure.seed} {options} --only '{kept}'")
     return lines if found.failed else [*lines, "every invariant holds"]
