@@ -20,6 +20,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 from p2p_labeldp.protocol.manifest import OpenedManifest
+from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS, exchange_is_shorter
 
 LEAST_SIZE = 2
 DEFAULT_MINIMUM_SIZE = 3  # with two members, each one knows whose flipped label the other one reports
@@ -40,6 +41,7 @@ class Policy:
         learner: Id of the required learner, 32 bytes.
         enrolment_key: Id of the enrolment key with which the round must admit peers, 32 bytes. None: the round must be
             open to all.
+        least_exchange_seconds: Shortest accepted exchange phase of a deployed round of resampling; see ``timeouts``.
 
     Raises:
         ConfigurationError: A limit is negative or not finite, or only one of ``colluders`` and ``colluder_epsilon`` is
@@ -54,6 +56,7 @@ class Policy:
     classes: tuple[str, ...] | None = None
     learner: bytes | None = None
     enrolment_key: bytes | None = None
+    least_exchange_seconds: float = LEAST_EXCHANGE_SECONDS
 
     def __post_init__(self) -> None:
         for name in ("epsilon", "local_epsilon", "colluder_epsilon"):
@@ -91,6 +94,9 @@ class Policy:
             return f"policy: minimum size {opened.manifest.minimum_size} below {self.minimum_size}"
         if opened.manifest.enrolment_key != self.enrolment_key:
             return f"policy: {_admits(opened.manifest.enrolment_key)} instead of {_admits(self.enrolment_key)}"
+        ends, least = opened.manifest.deadlines, self.least_exchange_seconds
+        if not opened.manifest.study and opened.manifest.masking is None and exchange_is_shorter(ends, least):
+            return f"policy: exchange.deadlines.exchange {ends.exchange - ends.join:g} s, below {least:g} s"
         return None
 
     def against_roster(

@@ -14,6 +14,18 @@ ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
 # Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
 FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
+# Members of version 0.1.0 confirm a probe faster than they answer a label request, because only the answer is stored.
+# So no call starts in the last quarter of ``patience``, and in a deployment this margin is at least 0.1 s.
+_MARGIN, _LEAST_PATIENCE_SECONDS = 0.25, 0.4
+LEAST_EXCHANGE_SECONDS = ASK_TRIES * _LEAST_PATIENCE_SECONDS
+"""Shortest exchange phase in the manifest of a deployed round of resampling."""
+LEAST_TIMED_SECONDS = TIMED_TRIES * _LEAST_PATIENCE_SECONDS
+"""The same for a timetable."""
+
+
+def exchange_is_shorter(deadlines: Deadlines, least_seconds: float) -> bool:
+    """Whether the exchange phase is shorter than ``least_seconds``, apart from rounding errors."""
+    return deadlines.exchange - deadlines.join < least_seconds - 1e-9
 
 
 class RetryingMachine(StateMachine):

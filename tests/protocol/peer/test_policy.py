@@ -11,6 +11,7 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Reason, Rejected, Reported
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Ask
 from p2p_labeldp.protocol.peer import policy as policies
 from p2p_labeldp.protocol.peer.peer import PeerState
@@ -206,3 +207,20 @@ def test_whole_rounds_of_both_labels_are_the_same_when_some_refuse(study_of):
     assert 0 < len(refused) < 28
     told = [[fact for fact in one_of.facts if type(fact).__name__ != "Accepted"] for one_of in (zero, one)]
     assert told[0] == told[1]
+
+
+@pytest.mark.parametrize(
+    ("seconds", "changes", "refused"),
+    [
+        (1.59, {}, True),
+        (1.6, {}, False),
+        (1.0, {"study": True}, False),  # all members of a local run have this version
+        (1.0, {"masking": Masking(colluding_share=0.05, one_group=False)}, False),  # members make no calls
+    ],
+)
+def test_a_deployed_peer_refuses_an_exchange_phase_that_leaves_older_members_no_margin(seconds, changes, refused):
+    deadlines = Deadlines(join=16.1, exchange=16.1 + seconds, closing=32.0, report=40.0)
+    opened = open_round(**{"study": False, "deadlines": deadlines, **changes})
+    expected = "policy: exchange.deadlines.exchange 1.59 s, below 1.6 s" if refused else None
+    assert Policy().against_manifest(opened) == expected
+    assert Policy(least_exchange_seconds=0.0).against_manifest(opened) is None
