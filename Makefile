@@ -5,8 +5,10 @@ BASE ?= p2p-labeldp-base
 # One thread per process, because idle threads spin. Bytecode is saved, because the tests start Python hundreds of times.
 TESTING := OPENBLAS_NUM_THREADS=1 OMP_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
 WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
+# The package alone, unless the environment already has the tools too.
+PACKAGE := $(or $(wildcard $(BIN)/.installed),$(BIN)/.package)
 
-.PHONY: help install versions demo docs check collect test test-oldest lint types soak soak-sites soak-containers clean
+.PHONY: help install versions demo docs configuration check collect test coverage test-oldest lint types soak soak-sites soak-containers clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -16,6 +18,11 @@ install: $(BIN)/.installed  ## a virtual environment in .venv with the package a
 $(BIN)/.installed: pyproject.toml tests/versions.txt
 	$(PYTHON) -m venv $(VENV)
 	$(BIN)/pip install --quiet --constraint tests/versions.txt --editable '.[all]'
+	touch $@
+
+$(BIN)/.package: pyproject.toml tests/versions.txt
+	$(PYTHON) -m venv $(VENV)
+	$(BIN)/pip install --quiet --constraint tests/versions.txt --editable .
 	touch $@
 
 versions:  ## installs the newest releases and writes tests/versions.txt; run `make test` before you commit it
@@ -31,11 +38,14 @@ test-oldest:  ## the tests with the oldest releases that pyproject.toml allows, 
 	.venv-oldest/bin/uv pip install --quiet --python .venv-oldest --resolution lowest-direct --editable '.[test]'
 	$(TESTING) .venv-oldest/bin/pytest $(WORKERS) -W default
 
-demo: install  ## runs one round with 455 peer processes; about a minute
+demo: $(PACKAGE)  ## installs only the package, and runs one round with 455 peer processes
 	$(BIN)/p2p-labeldp run
 
 docs: install  ## builds the API reference from the docstrings: build/api/index.html
 	$(BIN)/python docs/reference/build.py build/api
+
+configuration: $(PACKAGE)  ## writes docs/configuration.md from the docstrings of the keys
+	$(BIN)/python docs/reference/configuration.py docs/configuration.md
 
 lint: install  ## style, and who may import whom
 	$(BIN)/ruff check .
@@ -56,6 +66,11 @@ test: install  ## style, types and all tests
 	$(MAKE) --no-print-directory -j 2 types lint collect
 	sync  # peers with deadlines must not wait until a new environment is on disk
 	$(TESTING) $(BIN)/pytest $(WORKERS)
+
+coverage: install  ## lines and branches that the tests miss: build/coverage/index.html; TESTS=... selects tests
+	$(BIN)/coverage erase
+	$(TESTING) $(BIN)/coverage run -m pytest $(or $(TESTS),$(WORKERS)); status=$$?; \
+		$(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$status
 
 soak: install  ## kills real peers and learners 200 times during rounds; about 15 minutes
 	$(BIN)/python tests/end_to_end/killing.py --kills 200

@@ -14,6 +14,7 @@ Python code whose first line ends with a comment like ``# mine.py`` is also save
 
 import os
 import re
+import runpy
 import shlex
 import subprocess
 import sys
@@ -21,14 +22,16 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+import msgspec
 import preloaded
 import pytest
 from free_ports import free_ports
 
 import p2p_labeldp
+from p2p_labeldp import config
 
 ROOT = Path(__file__).parents[1]
-DOCUMENTS = ("README.md", *sorted(f"docs/{path.name}" for path in (ROOT / "docs").glob("*.md")))
+DOCUMENTS = ("README.md", "CONTRIBUTING.md", *sorted(f"docs/{path.name}" for path in (ROOT / "docs").glob("*.md")))
 MINIMUM_BLOCKS = {
     "README.md": 1,
     "docs/accounting.md": 12,
@@ -197,6 +200,20 @@ def test_results_in_the_readme_are_those_of_the_benchmarks():
     assert rows
     for figure in (figure for row in rows for figure in row.split("|")[2].strip().split("; ")):
         assert figure in benchmarks, figure
+
+
+def test_the_page_of_configuration_keys_is_current():
+    page = runpy.run_path(ROOT / "docs/reference/configuration.py")["page"]()
+    assert (ROOT / "docs/configuration.md").read_text(encoding="utf-8") == page, "run `make configuration`"
+
+
+def test_the_page_of_configuration_keys_has_every_key():
+    def keys(table, path):
+        for name, value in table.items():
+            yield from keys(value, f"{path}{name}.") if isinstance(value, dict) else [path + name]
+
+    listed = re.findall(r"^\| `([\w.]+)` \|", (ROOT / "docs/configuration.md").read_text(encoding="utf-8"), re.M)
+    assert sorted(listed) == sorted(keys(msgspec.to_builtins(config.load("iris")), ""))
 
 
 @pytest.mark.processes

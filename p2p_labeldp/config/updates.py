@@ -19,7 +19,7 @@ class Updates(Section, frozen=True, kw_only=True):
     PATH: ClassVar[str] = "updates"
 
     model: Annotated[str, Text()] = "logistic_regression"
-    """Model to train, one of ``p2p_labeldp.updates.models.regression``. Default ``logistic_regression``."""
+    """Model to train. Default ``logistic_regression``, the only one that a configuration can name."""
 
     sampling_rate: Annotated[float, Real(above=0, at_most=1)] = 0.1
     """q, the probability that a peer takes part in a round, above 0 and at most 1. Default 0.1. Smaller rates need less
