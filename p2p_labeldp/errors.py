@@ -17,6 +17,8 @@ LabelDPError
   TransportError             temporary; can be retried
     PeerUnreachable
     DeadlineExceeded
+
+PrivacyWarning               a warning: the data or the arguments reveal more than epsilon says
 """
 
 from __future__ import annotations
@@ -81,6 +83,10 @@ class ClusterTooSmall(PrivacyError):
 
 class UnsupportedComposition(PrivacyError):
     """No accountant covers this combination of releases."""
+
+
+class PrivacyWarning(UserWarning):
+    """The data or the arguments of a Python call reveal more about labels than its epsilon says."""
 
 
 class ProtocolError(LabelDPError):

@@ -20,9 +20,15 @@ from sklearn.utils.validation import check_is_fitted, validate_data
 
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
 from p2p_labeldp.learning.erm import LOGISTIC_C, l2_penalty
+from p2p_labeldp.studies import array_warnings
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.released_labels import release_labels
 from p2p_labeldp.studies.seeds import Seed
+
+_SEEDED = (
+    "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"
+    " classifier contains it; use random_state=None for labels that need protection"
+)
 
 
 def _has_probabilities(model: LabelDPClassifier) -> bool:
@@ -36,6 +42,10 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     Every row is a peer. Features are public, labels are private. **Each fit releases the labels again.** Clones share
     one accountant, so ``accountant_`` also counts the fits of pipelines, ``cross_val_score`` and ``GridSearchCV``. To
     try many models at the price of one release, use ``release_labels``.
+
+    **The account does not cover stratified splits.** With ``cv=5`` or ``stratify=y``, scikit-learn chooses the rows of
+    a fit by their true labels, and the fitted model shows which rows it got. Use ``cv=KFold(5)``. The order of the rows
+    is public too. ``fit`` gives the warnings of ``release_labels``, and one for a ``random_state``.
 
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
@@ -101,12 +111,15 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             ConfigurationError: A parameter is out of range.
             BudgetExhausted: The accountant's budget does not allow another fit.
         """
+        frame = X if hasattr(X, "columns") else None  # warnings name its columns
         X, y = validate_data(self, X, y, ensure_min_samples=2)
         check_classification_targets(y)
         if self.classes is None and np.unique(y).size == 1:
             raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")
+        if self.random_state is not None:
+            array_warnings.warn([_SEEDED])
         released = release_labels(
-            X,
+            X if frame is None else frame,
             y,
             epsilon=self.epsilon,
             mechanism=self.mechanism,

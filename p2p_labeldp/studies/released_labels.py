@@ -31,6 +31,7 @@ from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.studies import array_warnings
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import own_errors
 from p2p_labeldp.studies.comparing import methods
@@ -44,7 +45,7 @@ MECHANISMS = (RESAMPLING, UNIFORM_RR, "cluster_rr", "one_stage_rr", "two_stage_r
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class ReleasedLabels:
-    """Labels that may be published, and how they were released.
+    """Labels that may be published, and how they were released. The rows keep their order, so it is public too.
 
     Args:
         X: The features, as they were given.
@@ -124,6 +125,9 @@ def release_labels(
 ) -> ReleasedLabels:
     """Releases one noisy label for each row. Models trained on them cost no further privacy.
 
+    The result keeps the order of the rows, so that order must not depend on the labels. A ``PrivacyWarning`` names
+    rows that seem sorted by their label, a column of ``X`` that reveals the label, and equal rows without ``peers``.
+
     Args:
         X: Public features, shape (n, d), an array or a frame.
         y: Private labels, shape (n,).
@@ -158,6 +162,8 @@ def release_labels(
         cluster = _one_each("groups", _distinct(groups, "groups")[1], labels.size)
     if peers is not None:
         peers = _one_each("peers", check_peers(peers), labels.size)
+    array_warnings.warn(array_warnings.about_features(X, labels, repeats=peers is None))
+    array_warnings.warn(array_warnings.about_order(labels))
     account = Accountant() if accountant is None else accountant
     sizes = np.bincount(cluster)
     chosen = None if mechanism == RESAMPLING else _mechanism(mechanism, epsilon, len(values))

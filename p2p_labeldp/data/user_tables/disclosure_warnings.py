@@ -7,66 +7,94 @@ lines are not private: they are for the screen of the user and are stored nowher
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables.column_readings import is_missing
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.column_readings import missing_texts
 from p2p_labeldp.data.user_tables.feature_columns import Features
-from p2p_labeldp.data.user_tables.identifier_columns import is_numbered, words
+from p2p_labeldp.data.user_tables.identifier_columns import FEW, is_numbered, words
 from p2p_labeldp.data.user_tables.rows import Rows
 
 TELLS = 0.98
 """A feature gets a warning if it alone predicts the label for at least this share of the rows."""
 _BINS = 32
 _MOST_ROWS = 50_000  # rows that are compared with their labels; enough for a share in whole percent
-_PERSON = re.compile(
-    r"(?i)(patient|person|subject|user|customer|client|member|participant|case|student|employee|pat|fall|mrn|ssn|svnr)"
+_MIN_ROWS = 20  # with fewer rows, a feature often predicts the label by chance
+_MIN_CLASS = 5  # the same for the rows of one class
+_PERSON = (
+    r"(patient|person|subj(ect)?|user|customer|client|member|participant|case|student|employee|pat|fall|mrn|ssn|svnr"
+    r"|record|respondent|proband|teilnehmer|donor|individual|pseudonym)"
 )
-_PLACE = re.compile(r"(^|_)(plz|zip)|post(al|leitzahl|_?code)")
+_OTHER_ID = re.compile(
+    rf"(^|_)({_PERSON}_?(id|code|name|en)?|u?subjid|[pseu]?id|pt_?id|[gu]uid|study_?(id|no|nr|number)"
+    r"|nhs_?(no|number)|e_?mail(_address)?)$|^id_"
+)
+"""Names that can be the id of a person, such as ``id``, ``subject`` or ``PTID``."""
+_GROUP = re.compile(r"site|cent(er|re)|ward|hospital|clinic|doctor|physician|provider|school|region|group|type|product")
+_PLACE = re.compile(
+    r"(^|_)(plz|zip)|post(al|leitzahl|_?code)|latitude|longitude|(breiten|l(ä|ae)ngen)grad|geo_?(hash|code|location)"
+    r"|(^|_)(lat|lon|lng|latlon|latlng|gps|[ck]oord(s|inate[sn]?)?|easting|northing)\d*(_|$)|(^|_)long$"
+)
 _PERSONAL = re.compile(r"(?i)(name|mail|phone|telefon|address|adresse|street|stra(ss|ß)e|birth(?!s)|ssn|iban|passport)")
 
 
-def warnings(rows: Rows, found: Features, *, label: str) -> list[str]:
-    """Returns privacy warnings about a table, one line each. They use column names and features, never labels."""
+def warnings(rows: Rows, found: Features, *, label: str, remedy: str = "") -> list[str]:
+    """Returns privacy warnings about a table, one line each. They use column names and features, never labels.
+
+    ``remedy`` says what to do about a column, for a command that has no ``--leave-out``.
+    """
     lines = []
     kept = set(found.source)
     for name in rows.names:
         if name != label and name in kept and (_PERSONAL.search(name) or _PLACE.search(words(name))):
-            lines.append(f"{name!r} may identify a person, and features are public; --leave-out removes it")
+            lines.append(
+                f"{name!r} may identify a person, and features are public; {remedy or '--leave-out removes it'}"
+            )
     stem = re.sub(r"[\W_]", "", label.casefold())
     for name in sorted(kept):
         if len(stem) > 2 and stem in re.sub(r"[\W_]", "", name.casefold()):
             lines.append(
                 f"{name!r} contains the name of the label column; if it reveals the label, no label is protected: "
-                "remove it with --leave-out"
+                f"{remedy or 'remove it with --leave-out'}"
             )
-    person_ids = [name for name in rows.names if name != label and is_numbered(name) and _PERSON.search(name)]
-    repeats, column = max((_repeats(rows, name) for name in person_ids), default=(1, ""))
-    if repeats > 1:
-        lines.append(
-            f"{column!r} repeats, up to {repeats} rows for one value: the guarantee is for one row, and weaker for a"
-            " person with several; keep one row for each person"
-        )
-    same = _repeated_rows(found)
-    if same:
-        lines.append(
-            f"{same} row{'s have' if same > 1 else ' has'} the features of an earlier row: if they are about the same"
-            " person, keep one of them, because each row releases a label"
-        )
-    return lines
+    for name, cells in zip(rows.names, rows.columns, strict=True):
+        if name != label and (repeats := _rows_of_one_person(name, cells)) > 1:
+            lines.append(
+                f"{name!r} repeats, up to {repeats} rows for one value: the guarantee is for one row, and weaker for a"
+                " person with several; keep one row for each person"
+            )
+    return [*lines, *repeated_rows(found.columns)]
 
 
-def _repeated_rows(found: Features) -> int:
-    """Returns the number of rows whose features are those of an earlier row.
+def _rows_of_one_person(name: str, cells: Cells) -> int:
+    """Returns the largest number of rows with one value, if the column can be the id of a person. Otherwise 1."""
+    certain = is_numbered(name) and re.search(_PERSON, name.casefold())
+    if not certain and (not _OTHER_ID.search(words(name)) or _GROUP.search(words(name))):
+        return 1
+    counts = cells.counts()[~missing_texts(cells)]
+    # A column 'case' or 'subject' with a few values in many rows holds categories.
+    return int(counts.max(initial=1)) if certain or len(counts) >= min(FEW, len(cells) / 4) else 1
+
+
+def repeated_rows(columns: Iterable[npt.NDArray[np.float64]]) -> list[str]:
+    """Returns a warning if rows have equal features. ``columns`` has one array or more, each of shape (n,).
 
     Rows are compared by a 64-bit hash. With 5 million rows, two different ones agree with a probability below 1e-6.
     """
-    total = np.zeros(len(found.columns[0]), dtype=np.uint64)
-    for values in found.columns:
+    total = np.zeros(1, dtype=np.uint64)
+    for values in columns:
         mixed = (total ^ (values + 0.0).view(np.uint64)) * np.uint64(0x9E3779B97F4A7C15)  # adding 0 makes -0 zero
         total = mixed ^ (mixed >> np.uint64(32))
-    return len(total) - len(np.unique(total))
+    same = len(total) - len(np.unique(total))
+    if not same:
+        return []
+    return [
+        f"{same} row{'s have' if same > 1 else ' has'} the features of an earlier row: if they are about the same"
+        " person, keep one of them, because each row releases a label"
+    ]
 
 
 def diagnostics(
@@ -79,33 +107,42 @@ def diagnostics(
         names: Names of the features.
         labels: Class index of each row, shape (n,).
     """
+    if len(labels) < _MIN_ROWS:
+        return []
     step = -(-len(labels) // _MOST_ROWS)
     features, labels = features[::step], labels[::step]
     commonest = np.bincount(labels).max() / len(labels)
     lines = []
     for name, column in zip(names, features.T, strict=True):
-        accuracy = _accuracy_alone(column, labels)
+        counts = _counts(column, labels)
+        accuracy = counts.max(axis=1).sum() / len(labels)
         if accuracy >= TELLS and accuracy - commonest > (1 - commonest) / 2:
-            lines.append(
-                f"{name!r} alone reveals the label of {accuracy:.0%} of the rows: features are public, so these "
-                "labels are not protected; leave it out unless they may be public",
-            )
+            revealed = f"the label of {accuracy:.0%} of the rows"
+        elif _marks_a_class(counts):
+            revealed = "which rows have one of the classes"
+        else:
+            continue
+        lines.append(
+            f"{name!r} alone reveals {revealed}: features are public, so these labels are not protected; leave it out"
+            " unless they may be public"
+        )
     return lines
 
 
-def _accuracy_alone(column: npt.NDArray[np.float64], labels: npt.NDArray[np.integer]) -> float:
-    """Returns the accuracy of predicting the label from this column alone, by the majority in each value or bin."""
+def _counts(column: npt.NDArray[np.float64], labels: npt.NDArray[np.integer]) -> npt.NDArray[np.int64]:
+    """Counts the rows of each class for each value or bin of a column. Returns shape (values or bins, classes)."""
     values, place = np.unique(column, return_inverse=True)
-    bins = min(_BINS, max(2, len(labels) // 20))
-    if len(values) > bins:
-        cuts = np.quantile(column, np.arange(1, bins) / bins)
-        place = np.searchsorted(cuts, column)
-    classes = int(labels.max()) + 1
+    bins, classes = min(_BINS, max(2, len(labels) // 20)), int(labels.max()) + 1
+    if len(values) > max(bins, classes):
+        place = np.searchsorted(np.quantile(column, np.arange(1, bins) / bins, method="lower"), column)
     counts = np.bincount(place.ravel() * classes + labels, minlength=(int(place.max()) + 1) * classes)
-    return float(counts.reshape(-1, classes).max(axis=1).sum() / len(labels))
+    return counts.reshape(-1, classes)
 
 
-def _repeats(rows: Rows, name: str) -> tuple[int, str]:
-    cells = rows.column(name)
-    counts = cells.counts()
-    return max((int(counts[i]) for i, text in enumerate(cells.texts) if not is_missing(text)), default=1), name
+def _marks_a_class(counts: npt.NDArray[np.int64]) -> bool:
+    """Returns whether a column of two values sets one class apart, as each one-hot column of the label does."""
+    if len(counts) != 2:
+        return False
+    different = counts.sum(axis=1, keepdims=True) + counts.sum(axis=0) - 2 * counts  # the value or the class, not both
+    alike = np.minimum(counts, counts.sum() - counts - different)  # the fewer of the rows with both, and with neither
+    return bool(((alike >= _MIN_CLASS) & (different <= (1 - TELLS) * alike)).any())

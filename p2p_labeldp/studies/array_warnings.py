@@ -1,0 +1,72 @@
+"""Warns a Python caller of features and row orders that reveal labels.
+
+The checks read the true labels, so their sentences go through ``warnings`` only. No result stores them.
+"""
+
+from __future__ import annotations
+
+import inspect
+import math
+import warnings
+from collections.abc import Iterable
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables import disclosure_warnings
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.errors import PrivacyWarning
+
+_DEVIATIONS = 4  # standard deviations by which an order must differ from a random one
+
+
+def warn(sentences: Iterable[str]) -> None:
+    """Issues a ``PrivacyWarning`` for each sentence, at the line that called this package."""
+    frame, level = inspect.currentframe(), 1
+    while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "p2p_labeldp":
+        frame, level = frame.f_back, level + 1
+    for sentence in sentences:
+        warnings.warn(sentence, PrivacyWarning, stacklevel=level)
+
+
+def about_features(X: Any, labels: npt.NDArray[np.integer], *, repeats: bool) -> list[str]:
+    """Names the columns of ``X`` that reveal the label. A sparse matrix is not checked.
+
+    Args:
+        X: An array or a frame, shape (n, d).
+        labels: Class index of each row, shape (n,).
+        repeats: Whether to count the rows with equal features too.
+    """
+    try:
+        features = np.asarray(X, dtype=np.float64)
+    except (TypeError, ValueError):  # texts are compared by their codes
+        cells = np.asarray(X, dtype=object)
+        if cells.ndim != 2:
+            return []
+        features = np.stack([Cells.of(map(str, column)).codes for column in cells.T], axis=1).astype(np.float64)
+    if features.ndim != 2 or len(features) != len(labels) or not features.size:
+        return []
+    varies = (features != features[0]).any()  # with groups, X can be a placeholder
+    repeated = disclosure_warnings.repeated_rows(features.T) if repeats and varies else []
+    names = tuple(map(str, getattr(X, "columns", [f"x{i}" for i in range(features.shape[1])])))
+    return [*disclosure_warnings.diagnostics(features, names, labels), *repeated]
+
+
+def about_order(labels: npt.NDArray[np.integer]) -> list[str]:
+    """Returns a warning if neighbouring rows differ in their label less than half as often as in a random order.
+
+    Mean and variance are those of the Wald-Wolfowitz runs test, for any number of classes.
+    """
+    rows, sizes = float(len(labels)), np.bincount(labels).astype(np.float64)
+    squares, cubes = float((sizes**2).sum()), float((sizes**3).sum())
+    changes, expected = np.count_nonzero(labels[1:] != labels[:-1]), rows - squares / rows
+    if changes >= expected / 2:
+        return []
+    variance = (squares * (squares + rows * (rows + 1)) - 2 * rows * cubes - rows**3) / (rows**2 * (rows - 1))
+    if expected - changes < _DEVIATIONS * math.sqrt(max(variance, 0.0)):
+        return []
+    return [
+        "the rows seem to be sorted by their label: the result keeps their order, so a row's position reveals its true"
+        " label; shuffle X and y together first, without a seed that others know"
+    ]
