@@ -73,7 +73,7 @@ def command(
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.protocol.messages import Place
-    from p2p_labeldp.sites import guarantee, invitation, site_state
+    from p2p_labeldp.sites import guarantee, invitation, site_state, used_directories
     from p2p_labeldp.sites.endings import Ending, Exit, counted
     from p2p_labeldp.sites.site import take_part
     from p2p_labeldp.sites.table import examples_of
@@ -96,6 +96,8 @@ def command(
     choices = user_tables.Choices(sheet=sheet, separator=data_source.separator_of(separator), encoding=encoding)
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):
         examples = examples_of(user_tables.read(table, choices=choices, label=study.label), study, decimal)
+    if not state:
+        used_directories.refuse_second(directory, invited, site, examples)
     lines.say(f'"{study.title}": {counted(len(examples), "row")} of {table}')
     lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
     for sentence in guarantee.sentences(invited):
@@ -103,6 +105,11 @@ def command(
 
     async def run() -> Ending:
         with site_state.opened(directory, invited, examples) as opened_state, renaming_field({"address": "--listen"}):
+            try:
+                used_directories.remember(directory, invited, site)
+            except OSError as exc:
+                if not state:
+                    lines.say(f"warning: {exc}. If you rename the table, give --state {directory}")
             return await take_part(
                 opened_state, name=site, place=place, bind=bound, say=lines.say, stopped=stopping.event()
             )

@@ -11,6 +11,8 @@ import time
 from collections.abc import Sequence
 from contextlib import AsyncExitStack, suppress
 
+import msgspec
+
 from p2p_labeldp.errors import LabelAlreadyReleased, PrivacyError
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol import wire
@@ -43,13 +45,18 @@ async def take_part(
     """
     invitation, keys = state.sites.invitation, state.keys
     study, peers = invitation.study, tuple((row.keys.peer_id, row.cluster) for row in state.rows)
+    application = Application(invitation.digest, name, keys.sealing_public, place, peers)
+    admitted = state.sites.sites.get(keys.peer_id)
+    if admitted is not None and msgspec.structs.replace(admitted, peers=tuple(sorted(admitted.peers))) == application:
+        application = admitted  # version 0.1.0 did not sort the peers, and the site must stay admitted
+    for warning in state.warnings:
+        say(f"warning: {warning}")
     async with AsyncExitStack() as stack:
         services = [(study.learner, invitation.learner), *zip(study.relays, invitation.relays, strict=True)]
         learner, *relays = [await stack.enter_async_context(ServiceClient(*service, keys)) for service in services]
         # Fetching has separate clients: otherwise outgoing letters could use up all connections, and none is fetched.
         mailboxes = [await stack.enter_async_context(ServiceClient(*service, keys)) for service in services[1:]]
         client = await stack.enter_async_context(HttpClient())
-        application = Application(invitation.digest, name, keys.sealing_public, place, peers)
         site = Site(state, application, learner=learner, relays=relays, client=client, say=say)
         stack.push_async_callback(site.routes.server.close)
         if place is not None:

@@ -178,7 +178,7 @@ class SiteRound:
         """Sends the reports, and returns how many rows have a receipt. Call it only if the sites voted to send them.
 
         Each peer is restored from its log, at the report deadline, so that it sends at once. Reports leave in the order
-        of the rows, and their times do not depend on whose label a peer requested.
+        of the peers' ids, and their times do not depend on whose label a peer requested.
 
         Args:
             deliver: Sends a report to the learner, with retries, and returns the final reply.

@@ -1,7 +1,9 @@
 """Input and output of the commands of a study."""
 
 import io
+import json
 import os
+import shutil
 from pathlib import Path
 
 import pytest
@@ -49,6 +51,43 @@ def test_the_code_is_typed_once_in_any_spelling_and_line_ends_do_not_matter(code
     assert "any one site" in shown
     invited("outsider")
     assert main(JOIN) == 2
+
+
+def test_a_renamed_table_does_not_get_a_second_directory(code, capsys):
+    assert main([*JOIN, "--code", code]) == 0
+    Path("patients.csv").rename("renamed.csv")
+    renamed = ["join", "heart.invite", "renamed.csv", "--site", "Graz", "--code", code]
+    assert main(renamed) == 2
+    assert f"--state: missing; Graz has used '{Path.cwd()}/patients.csv.site'" in capsys.readouterr().err
+    assert not Path("renamed.csv.site").exists()
+    assert main([*renamed, "--state", "patients.csv.site"]) == 0
+    Path("patients.csv.site").rename("renamed.csv.site")
+    assert main(renamed) == 0
+
+
+@pytest.mark.parametrize(("attempts", "status"), [(0, 0), (1, 2)])
+def test_other_rows_get_a_second_directory_only_while_the_first_has_released_nothing(code, attempts, status):
+    assert main([*JOIN, "--code", code]) == 0
+    progress = Path("patients.csv.site/progress.json")
+    progress.write_text(json.dumps(json.loads(progress.read_text()) | {"attempts": attempts}))
+    Path("other.csv").write_text("age,diagnosis\n62,yes\n")
+    other = ["join", "heart.invite", "other.csv", "--code", code, "--site"]
+    assert main([*other, "Graz"]) == status
+    assert main([*other, "Lyon"]) == main([*other, "Graz", "--state", "chosen"]) == 0
+
+
+def test_a_deleted_directory_is_created_again_only_if_the_user_names_it(code, refusal, capsys):
+    assert main([*JOIN, "--code", code]) == 0
+    shutil.rmtree("patients.csv.site")
+    capsys.readouterr()
+    assert "which is gone" in refusal(*JOIN, "--code", code)
+    assert main([*JOIN, "--code", code, "--state", "patients.csv.site"]) == 0
+
+
+def test_a_user_without_a_state_directory_takes_part_with_a_warning(code, monkeypatch, capsys):
+    monkeypatch.setenv("XDG_STATE_HOME", str(Path("patients.csv").absolute()))
+    assert main([*JOIN, "--code", code]) == 0
+    assert "If you rename the table, give --state patients.csv.site" in capsys.readouterr().err
 
 
 def test_a_forged_invitation_is_refused_and_its_code_is_not_shown(code, refusal):

@@ -212,6 +212,7 @@ def judge(study, faults):
 def one_study(seed, options):
     """Runs and judges a study. Its files stay if it fails."""
     folder = tempfile.mkdtemp(prefix=f"twenty-{seed}-")
+    os.environ["XDG_STATE_HOME"] = folder
     with contextlib.chdir(folder), Hosts(len(PARTIES)) as hosts:
         study = Consortium(hosts)
         try:

@@ -1,0 +1,84 @@
+"""No message of a site, and no invitation, shows the position of a row."""
+
+import json
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from p2p_labeldp.data.labels import Example
+from p2p_labeldp.errors import LabelAlreadyReleased
+from p2p_labeldp.network.store import read_receipt
+from p2p_labeldp.protocol.gossip import directory
+from p2p_labeldp.sites import site_state
+from p2p_labeldp.sites.learner_round import LearnerRound
+from p2p_labeldp.sites.messages import Peers
+from p2p_labeldp.sites.site_round import SiteRound
+from sites.small import NAMES, Small, invited, on_own_clock
+
+THREE, OF_THREE = NAMES[:3], "{ enough = 3, least = 3 }"
+
+
+def two_clusters(ages=(20, 21, 80, 81)):
+    Path("public.csv").write_text("age,ward\n" + "".join(f"{age},A\n" for age in ages))
+    return invited(max_rows=4, clusters='{ count = 2, table = "public.csv" }')
+
+
+def peers_of(study, *ages, label=0):
+    with site_state.opened(Path("Graz"), study, [Example(features=(age,), label=label) for age in ages]) as state:
+        return {row.keys.peer_id for row in state.rows}
+
+
+@on_own_clock
+async def test_application_records_and_reports_are_in_the_order_of_the_ids(monkeypatch):
+    reporters, records, accept, own = [], set(), LearnerRound.accept, SiteRound.records
+
+    def recorded(*arguments):
+        if isinstance(found := own(*arguments), Peers):
+            records.add(found)
+        return found
+
+    monkeypatch.setattr(LearnerRound, "accept", lambda *given: reporters.append(given[1]) or accept(*given))
+    monkeypatch.setattr(SiteRound, "records", recorded)
+    study = Small(ages=(10.0, 20.0, 30.0, 40.0), max_rows=4, start=OF_THREE)
+    await study.assemble(THREE)
+    assert await study.statuses(THREE) == [0] * 3
+    keys = study.states["Graz"].keys
+    applied = [[peer for peer, _ in site.peers] for site in study.learner.lobby.sites.sites.values()]
+    reported = [[peer for peer in dict.fromkeys(reporters) if peer in site] for site in applied]
+    signers = [[keys.verify(directory.KIND, record).peer_id for _, record in site.records] for site in records]
+    assert applied == reported == [sorted(site) for site in applied]
+    assert sorted(signers) == sorted(applied)
+    ages = {peer.hex(): report.features for peer, report in study.learner.round.collector.reports.items()}
+    for number, example in enumerate(study.examples, 1):
+        assert ages[read_receipt(Path(f"Graz/row-{number}.state")).peer_id] == example.features
+
+
+@pytest.mark.parametrize("changed", [(20, 80, 85, 90), (20, 80), (20,), (20, 25, 85), (85, 80, 20)], ids=str)
+def test_two_applications_of_a_site_have_no_id_in_common(changed):
+    study = two_clusters()
+    assert not peers_of(study, 20, 80, 85) & peers_of(study, *changed)
+    assert len(list(Path("Graz").glob("row-*"))) == len(changed)
+
+
+def test_a_corrected_cell_keeps_the_application_if_the_row_stays_in_its_cluster():
+    study = two_clusters()
+    assert peers_of(study, 20, 80) == peers_of(study, 22, 80, label=1)
+
+
+@on_own_clock
+async def test_an_older_copy_of_the_progress_does_not_let_a_changed_table_remove_spent_ledgers():
+    study = Small(ages=(30.0, 60.0), max_rows=3, start=OF_THREE)
+    await study.assemble(THREE)
+    assert await study.statuses(THREE) == [0] * 3
+    progress = Path("Graz/progress.json")
+    progress.write_text(json.dumps(json.loads(progress.read_text()) | {"opening": None, "ending": None}))
+    with pytest.raises(LabelAlreadyReleased, match="its label is spent"):
+        peers_of(study.invitation, 30, 60, 90)
+    assert read_receipt(Path("Graz/row-2.state")).receipt
+
+
+def test_the_centres_of_an_invitation_do_not_depend_on_the_order_of_the_public_table():
+    rng = np.random.default_rng(0)
+    ages = rng.integers(0, 120, 40)
+    assert len({two_clusters(rng.permutation(ages)).clustering.centroids.tobytes() for _ in range(6)}) == 1
