@@ -11,6 +11,7 @@ from typing import IO, TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.errors import renaming_field
 
 if TYPE_CHECKING:
@@ -45,7 +46,8 @@ Examples:
 
 DEFAULT = "updates"
 SECONDS_BETWEEN_LINES = 5.0
-STUDY = "study: no privacy for these examples"
+STUDY = "seeded run: no privacy for these examples"
+_MASKED = ("federate", "masked-updates", "--engine", "population")
 
 
 def command(
@@ -94,6 +96,8 @@ def command(
     else:
         for line in told(done, title=f"{configuration or DEFAULT} on the {engine} engine"):
             typer.echo(line)
+        if done.masks is None:
+            typer.echo(next_commands.formatted({"hide the updates from the learner": _MASKED}))
 
 
 @contextmanager
@@ -135,40 +139,39 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
     from p2p_labeldp.reports.terminal.answers import small
 
     accuracy, central, local, guess = done.accuracy, done.central, done.local, done.reconstruction
-    noise = f"sigma {central.sigma:.4g}"
+    noise = f"noise sigma {central.sigma:.4g}"
     if central.reduced:
         noise += f", reduced: epsilon {central.target_epsilon:g} takes {central.honest_sigma:.4g}"
-    messages = "" if done.messages is None else f", {done.messages:,} messages"
-    size = "" if done.bytes is None else f", {done.bytes / 1e6:,.1f} MB"
-    unfinished = "" if done.complete else ", ended early"
-    rows = {
-        "peers": f"{done.peers}, {sum(done.cohorts) / max(1, done.rounds):.1f} in a round",
-        "model": f"{done.model}, {done.dimension} parameters, {done.rounds} rounds{unfinished}",
-        "accuracy": f"private {accuracy.private:.3f}, non-private {accuracy.non_private:.3f},"
-        f" majority {accuracy.majority:.3f}",
-        "took": f"{done.seconds:.1f} s{messages}{size}",
-        "central": f"epsilon {places_up(central.epsilon)} at delta {small(central.delta)}, against an adversary that"
-        f" sees the models ({central.method}; {noise})",
-    }
+    adversary = "anyone who sees only the models"
+    if done.masks is not None:
+        adversary = f"the learner and {done.masks.colluders} malicious peer{'s' * (done.masks.colluders != 1)}"
+    at_delta = f"at delta {small(central.delta)}"
+    rows = {"central": f"epsilon {places_up(central.epsilon)} {at_delta}, against {adversary} ({noise})"}
+    if done.masks is not None:
+        with_all = places_up(done.masks.epsilon_with_all)
+        rows["local"] = f"epsilon {with_all} {at_delta}, against the learner and any number of malicious peers"
     if local is not None and guess is not None:
         budget = "no budget" if local.budget is None else f"budget {local.budget:g}"
         rows["local"] = (
-            f"epsilon {places_up(local.epsilon)}, against the learner: at most {local.participations} reports of"
-            f" a peer at {local.epsilon_report:g} ({budget})"
+            f"epsilon {places_up(local.epsilon)} at delta 0, against the learner: at most {local.participations}"
+            f" reports of a peer at {local.epsilon_report:g} ({budget})"
         )
         rows["reconstruction"] = (
-            f"at most {digits_up(guess.success)}, of a peer's direction to within"
-            f" {guess.breach_distance:g}; {digits_up(guess.prior)} before"
+            f"probability at most {digits_up(guess.success)} to guess a peer's direction within"
+            f" {guess.breach_distance:g}; {digits_up(guess.prior)} without its reports"
         )
-    if done.masks is not None:
-        rows["masks"] = (
-            f"the same against the learner with {done.masks.colluders} malicious peers; with more of them, epsilon"
-            f" {places_up(done.masks.epsilon_with_all)}"
-        )
-    rows["digest"] = done.parameters_digest[:16]
+    messages = "" if done.messages is None else f"; {done.messages:,} messages"
+    size = "" if done.bytes is None else f", {done.bytes / 1e6:,.1f} MB"
+    unfinished = "" if done.complete else ", ended early"
     return [
-        title,
+        f"The model's accuracy is {accuracy.private:.3f}; without privacy {accuracy.non_private:.3f}; always predicting"
+        f" the most frequent class gets {accuracy.majority:.3f}.",
         f"{STUDY} (seed {done.seed} determines every update)",
         "",
+        "the guarantee without a seed",
         *(f"{name:<16}{text}" for name, text in rows.items()),
+        "",
+        f"{done.model.replace('_', ' ')} with {done.dimension} parameters, digest {done.parameters_digest[:16]}",
+        f"{title}: {done.peers} peers, {done.rounds} rounds of about {sum(done.cohorts) / max(1, done.rounds):.1f}"
+        f"{unfinished}{messages}{size}; {done.seconds:.1f} s",
     ]

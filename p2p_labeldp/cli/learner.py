@@ -13,6 +13,7 @@ from p2p_labeldp.cli.options import study
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, dashboard_at
 from p2p_labeldp.cli.options.dashboard import say as say_aloud
 from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
+from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.errors import ConfigurationError
 
@@ -178,6 +179,8 @@ def command(
             typer.echo(result.to_json(done.result))
         else:
             result_table.show(done.result, title=f"{configuration}, with peers of their own", file=sys.stdout)
+            if out is not None:
+                typer.echo(next_commands.for_saved_run(out))
         if kept is not None:
             kept.forget()
 

@@ -12,7 +12,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say
-from p2p_labeldp.cli.output import table_notes
+from p2p_labeldp.cli.output import next_commands, table_notes
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 YOUNG_OBJECTS = 20_000  # between garbage collections
@@ -163,8 +163,26 @@ def command(
         typer.echo(FEW_REPORTS, err=True)
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)
-    if out is not None and source.own and not quiet:
-        from p2p_labeldp.data.user_tables.findings import quoted
+    if not as_json:
+        shortcuts = {"clusters.count": clusters, "mechanism.target_epsilon": epsilon}
+        settings = [*(overrides or []), *(f"{key}={value}" for key, value in shortcuts.items() if value is not None)]
+        typer.echo(_next(source, settings, peers=done.result.peers, out=out, bundled=data_dir is None))
+    elif out is not None and source.own and not quiet:
+        typer.echo(next_commands.for_saved_run(out), err=True)
 
-        command = quoted(["p2p-labeldp", "report", out])
-        typer.echo(f"saved in {out}; to write a page for people who judge the run: {command}", err=True)
+
+def _next(source: data_source.Subject, settings: list[str], *, peers: int, out: str | None, bundled: bool) -> str:
+    """Returns the last lines of the output: what the user can do next.
+
+    ``measure`` and ``deploy`` are suggested only for what they take: resampling, on data that need no ``--data-dir``.
+    """
+    if out is not None:
+        return next_commands.for_saved_run(out)
+    config = source.config
+    if (
+        bundled
+        and config.data.csv is None
+        and (config.mechanism.kind, config.exchange.kind) == ("resampling", "resample")
+    ):
+        return next_commands.for_configuration(source.title, settings, peers=peers)
+    return "nothing was saved; to keep the reports and the guarantee of a run, add --out DIR"

@@ -5,6 +5,7 @@
 - ``dashboard``: the live page of a running round
 - ``plots``: figures for papers
 - ``adversary_view``: what a party, or a coalition, saw of a round
+- ``summary``: whether the model is of use, and how private it is, in the words that all of them show
 - ``explanations``, ``result_warnings``: guarantees in plain language, and the warnings that belong to a result
 - ``rounding``: upper bounds, always rounded up
 """

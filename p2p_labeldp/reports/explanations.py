@@ -28,37 +28,37 @@ TEST = (
 
 WHO = {
     "learner": (
-        "The learner, alone",
+        "learner alone",
         "It receives one changed label from each participant and does not know whose label it is.",
     ),
     "learner+1": (
-        "The learner with one other participant",
-        "One participant follows the protocol, but tells the learner which members it exchanged labels with.",
+        "learner and 1 member that follows the protocol",
+        "The member tells the learner what it sees, such as whose label it requested. It requests only one label.",
     ),
     "learner+site": (
-        "The learner with one site, or with the study's office",
+        "learner and a site, or the study's office",
         "A site can request every changed label, and the office can invent sites.",
     ),
     "learner+relay": (
-        "The learner with a relay",
+        "learner and a relay",
         "A relay cannot read messages. It sees which sites exchange them and when, which can show whose changed label"
         " is in which report.",
     ),
     "learner+all": (
-        "The learner with everyone else",
+        "learner and a malicious member, or all",
         "All other participants help the learner, or one participant breaks the protocol and requests every label, or"
         " an observer of the network helps the learner. Then only the random change of the person's own label helps.",
     ),
     "mates": (
-        "Other participants, without the learner",
+        "members without the learner",
         "They forward encrypted labels that only the learner can read.",
     ),
     "curator": (
-        "The curator",
+        "trusted curator",
         "One trusted party collects the true labels.",
     ),
 }
-"""Name of each adversary, and what it sees, by the name of its view."""
+"""Name of each adversary of resampling, and what it sees, by the name of its view. ``adversary`` adapts them."""
 CENTRAL_LEARNER = "It sees the randomly changed labels and the model."
 """Describes the learner's view for mechanisms in which participants exchange no labels."""
 SUMMING_LEARNER = {
@@ -69,6 +69,7 @@ SUMMING_LEARNER = {
 """Describes the learner's view of masked sums, by adversary."""
 SHUFFLED_LEARNER = "A trusted third party mixes the labels of a cluster before the learner sees them."
 """Describes the learner's view with a trusted shuffler."""
+_SHUFFLED_ALL = "It knows whose changed label is whose. Then only the random change of the person's own label helps."
 
 
 def right_alarms(epsilon: float, delta: float, false_alarms: float) -> float:
@@ -109,19 +110,35 @@ def guarantee(epsilon: float, delta: float, *, against: str, neighbours: str) ->
     )
 
 
-def who(view: str, mechanism: str) -> tuple[str, str]:
-    """Returns the name of an adversary, and what it sees."""
-    if view in WHO:
-        name, sees = WHO[view]
-    else:
-        name, sees = f"The learner with {view.removeprefix('learner+')} other participants", WHO["learner+1"][1]
-    if mechanism == "permute" and view == "learner":
-        return name, SHUFFLED_LEARNER
+def adversary(view: str, mechanism: str) -> tuple[str, str]:
+    """Returns the name of an adversary as a row of a table, and what it sees.
+
+    One view means different adversaries in different mechanisms. ``learner+1`` allows for a malicious member of a
+    masked sum. In resampling it does not, because a malicious member can request every label.
+    """
+    name, sees = WHO.get(view, WHO["learner+1"])
+    helpers = view.removeprefix("learner+")
     if mechanism.startswith("masked_"):
+        if helpers.isdigit():
+            name = "learner and 1 malicious member" if helpers == "1" else f"learner and {helpers} malicious members"
+        elif helpers == "all":
+            name = "learner and any number of malicious members"
         return name, SUMMING_LEARNER.get(view, SUMMING_LEARNER["learner+1"])
     if mechanism not in ("resampling", "permute") and view.startswith("learner"):
-        return name, CENTRAL_LEARNER
+        return "learner and all other peers" if helpers == "all" else name, CENTRAL_LEARNER
+    if view not in WHO:
+        name = f"learner and {helpers} members that follow the protocol"
+    if mechanism == "permute" and helpers == "all":
+        return "learner and the shuffler, or all members", _SHUFFLED_ALL
+    if mechanism == "permute" and view.startswith("learner"):
+        return name, SHUFFLED_LEARNER
     return name, sees
+
+
+def who(view: str, mechanism: str) -> tuple[str, str]:
+    """Returns the name of an adversary as the beginning of a sentence, and what it sees."""
+    name, sees = adversary(view, mechanism)
+    return f"The {name}", sees
 
 
 def one_in(delta: float) -> str:

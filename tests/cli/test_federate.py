@@ -10,7 +10,7 @@ from p2p_labeldp.cli.federate import watching
 from p2p_labeldp.events import Averaged, Ended, Outcome
 
 SMALL = [f"--set={change}" for change in ("data.peers=20", "updates.rounds=4", "updates.sampling_rate=0.5")]
-STUDY = "study: no privacy for these examples (seed 5 determines every update)"
+STUDY = "seeded run: no privacy for these examples (seed 5 determines every update)"
 
 
 def call(capsys, *arguments, engine="population"):
@@ -50,8 +50,9 @@ def test_processes_give_the_same_model_and_guarantees(capsys):
 
 def test_text_names_the_three_guarantees_and_the_seed(capsys):
     out, err = call(capsys)
-    assert STUDY in out
-    for name in ("accuracy ", "central ", "local ", "reconstruction "):
+    assert out.startswith("The model's accuracy is 0.")
+    assert out.splitlines()[1] == STUDY
+    for name in ("central ", "local ", "reconstruction "):
         assert f"\n{name}" in out
     assert "at most 3 reports of a peer at 6 (budget 18)" in out
     assert err == "20 peers, 4 rounds of about 10 each, on the population engine\n"

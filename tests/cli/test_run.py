@@ -3,6 +3,8 @@
 import gzip
 import json
 import os
+import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -14,6 +16,7 @@ from altering import altered
 
 import p2p_labeldp
 from p2p_labeldp.cli import main
+from p2p_labeldp.cli.output import progress
 from p2p_labeldp.events import decode, transcript
 
 SMALL = ["--set", "data.peers=60", "--set", "clusters.count=4", "--set", "clusters.minimum_size=8"]
@@ -64,9 +67,7 @@ def test_epsilon_without_flips_is_infinite_in_words(capsys):
     said = result(capsys, "--set", "mechanism.flip_probability=0")
     assert {cluster["epsilon"] for cluster in said["clusters"]} == {"inf"}
     assert {cluster["local_epsilon"] for cluster in said["clusters"]} == {"inf"}
-    assert told(capsys, "--set", "mechanism.flip_probability=0").out.endswith(
-        "inf: no privacy at this flip probability\n"
-    )
+    assert "\nThe labels have no privacy" in told(capsys, "--set", "mechanism.flip_probability=0").out
 
 
 def test_flip_probability_and_target_epsilon_replace_each_other(capsys):
@@ -75,17 +76,55 @@ def test_flip_probability_and_target_epsilon_replace_each_other(capsys):
     assert all(0.49 < c["epsilon"] <= 0.5 for c in result(capsys, *flip, *target)["clusters"])
 
 
-def test_table_ends_with_the_guarantees(capsys):
-    out, err = told(capsys)
+def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_last(capsys):
+    assert main(["run", "--engine", "population"]) == 0
+    out, err = capsys.readouterr()
     lines = out.splitlines()
-    assert lines[:2] == ["breast-cancer on the population engine", STUDY]
-    scope = lines.index("protects labels, not features")
-    views = lines.index(next(line for line in lines if line.startswith("who learns what")))
-    assert [line.split("  ")[0] for line in lines[views + 1 : scope - 1]] == [
-        "learner alone", "learner with 1 member", "learner with everyone", "members alone",
-    ]  # fmt: skip
-    assert lines[scope + 1].split() == ["cluster", "size", "flip", "epsilon", "at", "delta", "local", "epsilon"]
-    assert [line.split()[0] for line in lines[scope + 2 :]] == [str(i) for i in range(len(lines) - scope - 2)]
+    assert len(lines) + len(err.splitlines()) + len(progress.COUNTED) <= 40  # only processes have phases
+    assert max(map(len, lines)) <= 120
+    assert lines[0].startswith("The model is useful")
+    assert [line.split("p2p-labeldp ")[1].split()[0] for line in lines[-2:]] == ["measure", "deploy"]
+
+
+@pytest.mark.parametrize(
+    ("setting", "helped"),
+    [
+        ("mechanism.kind=resampling", ["1 member that follows the protocol", "a malicious member, or all"]),
+        ("exchange.kind=permute", ["1 member that follows the protocol", "the shuffler, or all members"]),
+        ("mechanism.kind=masked_counts", ["3 malicious members", "any number of malicious members"]),
+        ("mechanism.kind=masked_feature_sums", ["3 malicious members", "any number of malicious members"]),
+        ("mechanism.kind=uniform_rr", ["all other peers"]),
+        ("mechanism.kind=cluster_rr", ["all other peers"]),
+    ],
+)
+def test_each_row_names_the_adversary_that_its_mechanism_allows_for(capsys, setting, helped):
+    rows = [re.split("  +", line) for line in told(capsys, "--set", setting).out.splitlines()]
+    rows = [row for row in rows if row[0].startswith("learner and ")]
+    assert [row[0].removeprefix("learner and ") for row in rows] == helped
+    assert (rows[-1][2] == "0") == ("feature_sums" not in setting)  # only Gaussian noise needs a delta
+
+
+@pytest.mark.parametrize("saved", [(), ("--out=-it's a run",)])
+def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "round" / "earlier").mkdir(parents=True)
+    lines = told(capsys, "--epsilon", "2", *saved).out.splitlines()[-2:]
+    for line in lines:
+        words = shlex.split(line.partition(": ")[2])
+        assert words[0] == "p2p-labeldp"
+        assert ("mechanism.target_epsilon=2.0" in words) == (not saved)
+        assert main([*words[1:], *(["--trials", "100"] if words[1] == "measure" else [])]) == 0
+
+
+def test_the_next_commands_name_the_program_by_its_path_if_the_shell_would_not_find_it(capsys, monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    monkeypatch.setattr(sys, "argv", ["my env/bin/p2p-labeldp"])
+    assert " 'my env/bin/p2p-labeldp' deploy " in told(capsys).out.splitlines()[-1]
+
+
+def test_progress_goes_to_stderr_unless_it_is_turned_off(capsys):
+    out, err = told(capsys)
+    assert out.splitlines()[1] == STUDY
     assert "60 peers in" in err
     assert told(capsys, "--quiet").err == ""
 
@@ -133,7 +172,7 @@ def test_central_mechanisms_run_from_the_command_line(capsys):
     assert [view["view"] for view in said["views"]] == ["learner", "learner+all", "curator"]
     assert said["clusters"][0]["flip_probability"] is None
     assert "unverified" not in said
-    assert "the curator" in told(capsys, "--set", "mechanism.kind=cluster_rr").out
+    assert "\ntrusted curator " in told(capsys, "--set", "mechanism.kind=cluster_rr").out
     assert {c["epsilon"] for c in result(capsys, "--set", "mechanism.kind=none")["clusters"]} == {"inf"}
     arguments = ["run", "--engine", "virtual", *SMALL, "--set", "mechanism.kind=uniform_rr"]
     assert main(arguments) == 2

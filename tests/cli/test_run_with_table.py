@@ -65,7 +65,7 @@ def test_seeded_run_says_that_it_has_no_privacy(capsys, csv):
     arguments = ("--csv", csv, "--label", "outcome", "--engine", "population", "--seed", "5")
     out, err = told(capsys, *arguments)
     assert out.splitlines()[1] == SEEDED
-    assert "non-private" in out
+    assert "without privacy" in out
     assert table_notes.LOCAL not in err
     seeded = told(capsys, *arguments, "--json", "--quiet")
     assert SEEDED in seeded.err
@@ -83,7 +83,7 @@ def test_saved_run_has_neither_requests_nor_accuracy_of_true_labels(capsys, tmp_
     arguments = ("--csv", csv, "--label", "outcome", "--engine", "virtual")
     out, err = told(capsys, *arguments, "--out", str(tmp_path / "kept"))
     assert "accuracy is measured on held-out rows, whose labels are not protected" in out
-    assert "non-private" not in out
+    assert "without privacy" not in out
     assert f"{table_notes.LOCAL}: accuracy with the true labels " in err
     for seed, asks in ((None, 0), (5, 120)):
         directory = tmp_path / f"kept-{seed}"

@@ -1,7 +1,6 @@
-"""Prints the progress of a round to stderr, as counts of events.
+"""Prints the progress of a round to stderr: one line for each phase, with the number of peers that completed it.
 
-On a terminal it updates one line. Otherwise, for example in a log file, it prints a line when a phase begins, and one
-with the counts every few seconds.
+On a terminal, a further line counts the peers of the current phase.
 """
 
 from __future__ import annotations
@@ -14,35 +13,26 @@ from contextlib import contextmanager
 from typing import IO, TYPE_CHECKING
 
 from p2p_labeldp.engines.phase_lengths import Pace
-from p2p_labeldp.events import Accepted, Asked, Committed, Ended, Event, Held, Joined, Listening, Ready, Reported
+from p2p_labeldp.events import Committed, Event, Listening, Ready, Reported
 
 if TYPE_CHECKING:
     from p2p_labeldp.experiment.run_round import Progress
 
-COUNTED = {
-    Listening: "started",
-    Joined: "joined",
-    Committed: "in a roster",
-    Asked: "asked",
-    Held: "answered",
-    Ready: "ready",
-    Reported: "reported",
-    Accepted: "accepted",
-    Ended: "ended",
-}
-"""Word for each event, in the order of a round."""
+COUNTED = {Listening: "started", Committed: "in a roster", Ready: "done with the exchange", Reported: "reported"}
+"""Words for the event with which a peer completes a phase, in the order of a round."""
 SECONDS_BETWEEN_LINES = 5.0
+"""Seconds without a further peer, after which a phase counts as over if a later phase has begun."""
 SECONDS_BETWEEN_UPDATES = 0.1
 SECONDS_UNNOTICED, SECONDS_BETWEEN_REMINDERS = 2.0, 10.0
 """Seconds until a long step prints its first progress line, and seconds between its further lines."""
 
 
 class ProgressLine:
-    """Counts the events of a round and prints the counts.
+    """Counts the peers that complete each phase, and prints one line when the phase is over.
 
     Args:
         say: Prints a new line.
-        update: Shows new counts: in place on a terminal, otherwise on a new line.
+        update: Shows the count of the current phase, in place.
         interval: Minimum seconds between two updates.
         clock: Monotonic clock, in seconds.
     """
@@ -61,6 +51,7 @@ class ProgressLine:
         self._clock = clock
         self._peers = 0
         self._counts = dict.fromkeys(COUNTED.values(), 0)
+        self._waiting: dict[str, float] = {}  # time of the last event of each phase that has no line yet
         self._updated = clock()
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
@@ -71,24 +62,44 @@ class ProgressLine:
         self._say(f"{peers} peers in {clusters} cluster{'' if clusters == 1 else 's'}, on the {engine} engine{lasts}")
 
     def happened(self, fact: Event) -> None:
-        """Counts an event, and prints the counts if an update is due or all peers have reached this step."""
+        """Counts an event, and prints the phases that are over."""
         name = COUNTED.get(type(fact))
         if name is None:
             return
-        self._counts[name] += 1
         now = self._clock()
-        if now - self._updated >= self._interval or self._counts[name] == self._peers:
+        self._counts[name] += 1
+        if self._counts[name] == 1 or name in self._waiting:
+            self._waiting[name] = now
+        complete = self._counts[name] == self._peers
+        for phase in self._counts:
+            if phase == name:
+                break
+            if complete or now - self._waiting.get(phase, now) >= SECONDS_BETWEEN_LINES:
+                self._close(phase)
+        if complete:
+            self._close(name)
+        if complete or now - self._updated >= self._interval:
             self._updated = now
             self._update(self.line())
 
     def learning(self) -> None:
-        """Prints that the round is over and training begins."""
+        """Prints the phases that some peers never completed, and that training begins."""
+        for phase in self._counts:
+            self._close(phase)
         self._say("training on the reports and computing the guarantee")
 
     def line(self) -> str:
-        """Returns the progress as text, for example "of 20 peers: 20 joined, 12 reported"."""
-        counted = ", ".join(f"{count} {name}" for name, count in self._counts.items() if count)
-        return f"of {self._peers} peers: {counted or 'none has joined'}"
+        """Returns the progress of the current phase, for example "12 of 20 reported"."""
+        current = next((phase for phase in reversed(self._counts) if phase in self._waiting), None)
+        return "waiting for the next phase" if current is None else self._count(current)
+
+    def _close(self, phase: str) -> None:
+        if self._waiting.pop(phase, None) is not None:
+            self._say(self._count(phase))
+
+    def _count(self, phase: str) -> str:
+        count = self._counts[phase]
+        return f"{count} {phase}" if count == self._peers else f"{count} of {self._peers} {phase}"
 
 
 class Several:
@@ -143,7 +154,7 @@ def long_step(text: str, *, say: bool = True) -> Iterator[None]:
 
 @contextmanager
 def watching(file: IO[str]) -> Iterator[ProgressLine]:
-    """Yields an object that prints progress to ``file``. On a terminal the line disappears at the end.
+    """Yields an object that prints progress to ``file``. On a terminal the counting line disappears at the end.
 
     Without a terminal nothing is printed before the round begins, so that an error in the configuration is the only
     line.
@@ -154,7 +165,7 @@ def watching(file: IO[str]) -> Iterator[ProgressLine]:
             file.write(line + "\n")
             file.flush()
 
-        yield ProgressLine(say=write, update=write, interval=SECONDS_BETWEEN_LINES)
+        yield ProgressLine(say=write, update=lambda _: None, interval=SECONDS_BETWEEN_LINES)
         return
 
     from rich.console import Console
@@ -162,8 +173,9 @@ def watching(file: IO[str]) -> Iterator[ProgressLine]:
 
     console = Console(file=file, highlight=False)
     with console.status("reading and clustering the data") as status:
-        yield ProgressLine(
-            say=lambda line: status.update(Text(line)),
-            update=lambda line: status.update(Text(line)),
-            interval=SECONDS_BETWEEN_UPDATES,
-        )
+
+        def say(line: str) -> None:
+            status.update("")
+            console.print(Text(line), soft_wrap=True)
+
+        yield ProgressLine(say=say, update=lambda line: status.update(Text(line)), interval=SECONDS_BETWEEN_UPDATES)

@@ -5,10 +5,10 @@ from __future__ import annotations
 import math
 from typing import Any
 
+from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.reports.terminal.result_table import HELD_OUT, SCOPE, STUDY, UNVERIFIED, VIEWS
-from p2p_labeldp.results.ordered_views import ordered
-from p2p_labeldp.results.result import Result, ViewResult
+from p2p_labeldp.reports.terminal.result_table import HELD_OUT, SCOPE, STUDY, UNVERIFIED
+from p2p_labeldp.results.result import Result
 
 
 def closing_of(result: Result) -> dict[str, Any]:
@@ -29,14 +29,15 @@ def closing_of(result: Result) -> dict[str, Any]:
         remarks.append(HELD_OUT)
     return {
         "outcomes": result.outcomes,
-        "guarantee": [_row(view) for view in ordered(result.views)],
+        "guarantee": [_row(protection) for protection in summary.protections(result)],
         "remarks": [*remarks, SCOPE],
         "accuracy": None if result.accuracy.private is None else f"{result.accuracy.private:.3f}",
         "seconds": result.seconds.get("total"),
     }
 
 
-def _row(view: ViewResult) -> tuple[str, str, str]:
+def _row(protection: summary.Protection) -> tuple[str, str, str]:
+    view = protection.guarantee
     delta = "0" if view.delta == 0 else digits_up(view.delta)
     epsilon = "no limit" if math.isinf(view.epsilon) else places_up(view.epsilon)
-    return VIEWS.get(view.view, view.view), epsilon, delta
+    return protection.adversary, epsilon, delta

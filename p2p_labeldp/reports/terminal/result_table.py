@@ -1,34 +1,27 @@
-"""Table of one run's result. Epsilons and deltas are rounded up."""
+"""One run's result for the terminal, with the verdict first. Epsilons and deltas are rounded up."""
 
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from typing import IO
 
 from rich.console import Console, Group, RenderableType
-from rich.table import Table
 from rich.text import Text
 
+from p2p_labeldp.reports import explanations, summary
 from p2p_labeldp.reports.rounding import places_up
-from p2p_labeldp.reports.terminal.answers import columns, small
-from p2p_labeldp.results.ordered_views import ordered
-from p2p_labeldp.results.result import ClusterResult, Result, ViewResult
+from p2p_labeldp.reports.terminal.answers import small
+from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.verdict import Verdict
 
 STUDY = "seeded run: no privacy for these labels"
 UNVERIFIED = "unverified: the data set differs from the published one"
 SCOPE = "protects labels, not features"
-MOST_CLUSTERS = 20  # that are listed; more would push the verdict off the screen
+MOST_CLUSTERS = 9  # that are listed; more would push the verdict off the screen
 HELD_OUT = "accuracy is measured on held-out rows, whose labels are not protected"
-VIEWS = {
-    "learner": "learner alone",
-    "learner+1": "learner with 1 member",
-    "learner+site": "learner with a site",
-    "learner+relay": "learner with a relay",
-    "learner+all": "learner with everyone",
-    "mates": "members alone",
-    "curator": "the curator",
-}
+VIEWS = {view: name for view, (name, _) in explanations.WHO.items()}
+"""Name of each adversary of resampling."""
 
 
 def show(result: Result, *, title: str, file: IO[str]) -> None:
@@ -37,89 +30,98 @@ def show(result: Result, *, title: str, file: IO[str]) -> None:
 
 
 def render(result: Result, *, title: str) -> RenderableType:
-    """Formats a run's result for the terminal. The guarantees come last, so that they stay on the screen."""
-    parts: list[RenderableType] = [Text(title, style="bold")]
-    if result.study:
-        parts.append(Text(f"{STUDY} (anyone who knows seed {result.seed} can compute every flip)", style="bold red"))
-    if result.unverified:
-        parts.append(Text(UNVERIFIED, style="bold red"))
-    parts += [Text(), _summary(result), Text()]
-    if result.verdict is not None:
-        parts += [_verdict(result.verdict), Text()]
-    parts += [_views(ordered(result.views)), Text()]
-    if not result.study and result.accuracy.private is not None:
-        parts.append(Text(HELD_OUT))
-    parts += [Text(SCOPE, style="bold"), _clusters(result.clusters[:MOST_CLUSTERS])]
-    if len(result.clusters) > MOST_CLUSTERS:
-        parts.append(Text(f"and {len(result.clusters) - MOST_CLUSTERS} more clusters; result.json and --json have all"))
-    if any(math.isinf(cluster.epsilon) for cluster in result.clusters):
-        parts.append(Text("inf: no privacy at this flip probability", style="bold red"))
-    return Group(*parts)
+    """Formats a run's result for the terminal: the verdict, accuracy, guarantees, clusters, and the round's size."""
+    blocks = (_accuracy(result), _guarantees(result), _clusters(result.clusters), _round(result, title))
+    return Group(*_verdict(result), *(Text("\n".join(["", *lines])) for lines in blocks if lines))
 
 
-def _summary(result: Result) -> Text:
-    accuracy = result.accuracy
-    models = {"private": accuracy.private, "non-private": accuracy.non_private, "majority": accuracy.majority}
-    rows = {
-        "peers": str(result.peers),
-        "outcomes": ", ".join(f"{count} {name}" for name, count in result.outcomes.items()),
-        "accuracy": ", ".join(
-            f"{name} {_share(value)}" for name, value in models.items() if value is not None or name == "private"
-        ),
-        "seconds": ", ".join(f"{name} {seconds:.1f}" for name, seconds in result.seconds.items()),
+def _verdict(result: Result) -> list[Text]:
+    """Returns whether the model is of use and how private it is, with every reason to doubt these answers."""
+    doubts = {
+        f"{STUDY} (anyone who knows seed {result.seed} can compute every flip)": result.study,
+        UNVERIFIED: result.unverified,
+        "the round was stopped early, so some reports are missing": not result.complete,
     }
-    if result.groups:
-        clusters = f"{len(result.sums)} cluster{'s' * (len(result.sums) != 1)}"
-        rows["groups"] = f"{len(result.groups)}; the noisy counts of {clusters} were unmasked"
+    return [
+        Text(summary.usefulness(result), style="bold"),
+        *(Text(doubt, style="bold red") for doubt, applies in doubts.items() if applies),
+        *map(Text, summary.privacy(result)),
+    ]
+
+
+def _accuracy(result: Result) -> list[str]:
+    accuracy, verdict = result.accuracy, result.verdict
+    if accuracy.private is None:
+        return []
+    line = f"accuracy {accuracy.private:.3f}"
+    if verdict is not None:
+        line += f" ({verdict.interval[0]:.3f} to {verdict.interval[1]:.3f} with 95 % confidence)"
+    if accuracy.non_private is not None:
+        line += f"; without privacy {accuracy.non_private:.3f}"
+    lines = [line] if result.study else [line, HELD_OUT]
+    return lines if verdict is None else [*_classes(verdict), *lines, *(f"advice: {text}" for text in verdict.advice)]
+
+
+def _classes(verdict: Verdict) -> list[str]:
+    """Returns the correct predictions of each class, beside those of always predicting the most frequent class."""
+    rows = [["held-out rows", "correct", f"always {verdict.commonest!r}"]]
+    for one in verdict.classes:
+        baseline = one.rows if one.label == verdict.commonest else 0
+        name = one.label if one.label.isprintable() else repr(one.label)
+        rows.append([name, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
+    return _aligned(rows, "<>>")
+
+
+def _guarantees(result: Result) -> list[str]:
+    if not result.views:
+        return []
+    rows = [["who learns what", "epsilon", "at delta", "method"]]
+    for one in summary.protections(result):
+        rows.append([one.adversary, places_up(one.guarantee.epsilon), small(one.guarantee.delta), one.method])
+    seed = " without a seed" if result.study else ""
+    worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
+    return [f"the guarantee{seed}{worst}; it {SCOPE}", *_aligned(rows, "<>><")]
+
+
+def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
+    """Returns each cluster's guarantee. Of many clusters, only the smallest and the largest are listed."""
+    if not clusters:
+        return []
+    listed, notes = clusters, []
+    if len(clusters) > MOST_CLUSTERS:
+        by_size = sorted(clusters, key=lambda cluster: cluster.size)
+        listed = [by_size[0], by_size[-1]]
+        notes.append(f"the smallest and the largest of {len(clusters):,} clusters; result.json and --json have all")
+    if any(math.isinf(cluster.local_epsilon) or math.isinf(cluster.epsilon) for cluster in clusters):
+        notes.append("inf: unlimited, which means no privacy")
+    rows = [["cluster", "members", "flip probability", "epsilon", "at delta", "local epsilon"]]
+    for one in listed:
+        flip = "-" if one.flip_probability is None else f"{one.flip_probability:.5g}"
+        bounds = places_up(one.epsilon), small(one.delta), places_up(one.local_epsilon)
+        rows.append([str(one.id), str(one.size), flip, *bounds])
+    return [*_aligned(rows, ">>>>>>"), *notes]
+
+
+def _round(result: Result, title: str) -> list[str]:
+    outcomes = ", ".join(f"{count:,} {name}" for name, count in result.outcomes.items())
+    parts = [f"{title}: {result.peers:,} peers" + (f", {outcomes}" if outcomes else "")]
     if result.messages is not None:
         size = "" if result.bytes is None else f", {result.bytes / 1e6:,.1f} MB"
-        rows["messages"] = f"{result.messages:,}{size}"
-    return Text("\n".join(f"{name:<10}{value}" for name, value in rows.items()))
+        parts.append(f"{result.messages:,} messages{size}")
+    if "total" in result.seconds:
+        parts.append(f"{result.seconds['total']:.1f} s")
+    lines = ["; ".join(parts)]
+    if result.groups:
+        groups = f"{len(result.groups)} group{'s' * (len(result.groups) != 1)}"
+        clusters = f"{len(result.sums)} cluster{'s' * (len(result.sums) != 1)}"
+        lines.append(f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked")
+    return lines
 
 
-def _verdict(verdict: Verdict) -> Text:
-    """Formats whether the model is useful, with its correct predictions per class and the majority baseline's."""
-    always = f"always {verdict.commonest}"
-    rows = [("held-out rows", "found", always)]
-    for counts in verdict.classes:
-        baseline = counts.rows if counts.label == verdict.commonest else 0
-        rows.append((counts.label, f"{counts.found} of {counts.rows}", f"{baseline} of {counts.rows}"))
-    width = max(len(name) for name, *_ in rows)
-    lines = [f"{name:<{width}}  {found:>16}  {other:>16}" for name, found, other in rows]
-    low, high = verdict.interval
-    places = 0 if high - low >= 0.02 else 1
-    lines.append(f"accuracy between {100 * low:.{places}f} and {100 * high:.{places}f} % (95 % confidence)")
-    lines.append(verdict.sentence)
-    lines += [f"  {advice}" for advice in verdict.advice]
-    return Text("\n".join(lines))
-
-
-def _views(views: list[ViewResult]) -> Text:
-    """Returns the weakest guarantee against each adversary, as plain text: a Rich table would truncate cells."""
-    rows = [("who learns what", "epsilon", "at delta", "method")]
-    for view in views:
-        who = VIEWS.get(view.view, f"learner with {view.view.removeprefix('learner+')} members")
-        rows.append((who, places_up(view.epsilon), small(view.delta), view.method))
-    width = max(21, *(len(who) for who, *_ in rows))
-    return Text(
-        "\n".join(f"{who:<{width}}  {epsilon:>7}  {delta:>8}  {method}" for who, epsilon, delta, method in rows)
-    )
-
-
-def _clusters(clusters: list[ClusterResult]) -> Table:
-    """Returns a table of each cluster's guarantee. Epsilon and local epsilon get equal emphasis, since both matter."""
-    table = columns("cluster", "size", "flip", "epsilon", "at delta", "local epsilon")
-    for cluster in clusters:
-        table.add_row(
-            str(cluster.id),
-            str(cluster.size),
-            "-" if cluster.flip_probability is None else f"{cluster.flip_probability:.5g}",
-            places_up(cluster.epsilon),
-            small(cluster.delta),
-            places_up(cluster.local_epsilon),
-        )
-    return table
-
-
-def _share(value: float | None) -> str:
-    return "none" if value is None else f"{value:.3f}"
+def _aligned(rows: Sequence[Sequence[str]], sides: str) -> list[str]:
+    """Pads each column to the left (``<``) or right (``>``). A Rich table would cut cells on a narrow terminal."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return [
+        "  ".join(f"{cell:{side}{width}}" for cell, side, width in zip(row, sides, widths, strict=True)).rstrip()
+        for row in rows
+    ]

@@ -1,4 +1,4 @@
-"""Progress counts events and prints the counts at intervals and after each step."""
+"""Progress counts events and prints one line for each phase."""
 
 import io
 import re
@@ -6,7 +6,7 @@ import re
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.cli.output.progress import ProgressLine, watching
 from p2p_labeldp.engines.phase_lengths import phases
-from p2p_labeldp.events import Ended, Gathered, Joined, Outcome
+from p2p_labeldp.events import Committed, Joined, Listening, Ready, Reported
 
 
 class Clock:
@@ -29,27 +29,41 @@ def test_start_of_a_round_has_its_length_if_it_takes_real_time():
     assert begin(engine="virtual")[1] == ["3 peers in 1 cluster, on the virtual engine"]
 
 
-def test_counts_are_printed_when_all_peers_have_reached_a_step():
-    watcher, _, updates, _ = begin()
-    for peer in range(3):
-        assert updates == []
-        watcher.happened(Joined(peer=peer, cluster=0))
-    assert updates == ["of 3 peers: 3 joined"]
+def complete(watcher, phase, peers):
+    """Passes on the event with which each of so many peers completes a phase. Only its type is read."""
+    for _ in range(peers):
+        watcher.happened(phase(**dict.fromkeys(phase.__struct_fields__, 0)))
 
 
-def test_counts_are_printed_at_intervals():
+def test_each_phase_gets_one_line_when_all_peers_have_completed_it():
+    watcher, said, _, clock = begin()
+    for phase in (Listening, Joined, Committed, Ready, Reported):
+        for _ in range(3):
+            clock.now += 20
+            complete(watcher, phase, 1)
+    assert said[1:] == ["3 started", "3 in a roster", "3 done with the exchange", "3 reported"]
+
+
+def test_a_phase_that_some_peers_never_complete_gets_one_line_after_the_next_has_begun():
+    watcher, said, _, clock = begin()
+    complete(watcher, Committed, 1)
+    complete(watcher, Ready, 1)  # one cluster is ahead of the other
+    complete(watcher, Committed, 1)
+    assert said[1:] == []
+    clock.now += progress.SECONDS_BETWEEN_LINES
+    complete(watcher, Ready, 1)
+    assert said[1:] == ["2 of 3 in a roster"]
+    complete(watcher, Reported, 2)
+    watcher.learning()
+    assert said[2:-1] == ["2 of 3 done with the exchange", "2 of 3 reported"]
+
+
+def test_the_count_of_the_current_phase_is_updated_at_intervals():
     watcher, _, updates, clock = begin(peers=1000)
-    for peer in range(100):
+    for _ in range(100):
         clock.now += 0.12
-        watcher.happened(Joined(peer=peer, cluster=0))
-        watcher.happened(Gathered(peer=peer, cluster=0, records=1))  # an event that is not counted
-    watcher.happened(Ended(peer=0, outcome=Outcome.REPORTED))
-    assert updates == ["of 1000 peers: 42 joined", "of 1000 peers: 84 joined"]
-    assert watcher.line() == "of 1000 peers: 100 joined, 1 ended"
-
-
-def test_missing_peers_are_mentioned_before_any_has_joined():
-    assert begin()[0].line() == "of 3 peers: none has joined"
+        complete(watcher, Committed, 1)
+    assert updates == ["42 of 1000 in a roster", "84 of 1000 in a roster"]
 
 
 def test_file_gets_plain_lines():

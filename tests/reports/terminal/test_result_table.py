@@ -1,4 +1,4 @@
-"""The table ends with the guarantees, and never shows a bound that is too small."""
+"""The table begins with the verdict, and never shows a bound that is too small."""
 
 import io
 import math
@@ -20,10 +20,10 @@ RESULT = Result(
         ClusterResult(id=1, size=9, flip_probability=0.1, epsilon=1.2340001, delta=1 / 81, local_epsilon=2.1972246),
     ],
     views=[
-        ViewResult(view="learner", epsilon=1.2340001, delta=1 / 81, method="exact"),
+        ViewResult(view="learner", epsilon=1.2340001, delta=1 / 81, method="exact: resampling"),
         ViewResult(view="learner+1", epsilon=1.125, delta=0.1123457, method="bound"),
-        ViewResult(view="learner+all", epsilon=2.9048973, delta=0.0, method="local"),
-        ViewResult(view="mates", epsilon=0.0, delta=0.0, method="encryption"),
+        ViewResult(view="learner+all", epsilon=2.9048973, delta=0.0, method="local: randomized response"),
+        ViewResult(view="mates", epsilon=0.0, delta=0.0, method="encryption: boxes"),
     ],
     accuracy=Accuracy(private=0.9649, non_private=0.9912, majority=0.6228),
     seconds={"prepare": 1.234, "join": 26.0, "total": 61.0},
@@ -43,25 +43,25 @@ def shown(result):
 
 def test_the_table_has_all_lines():
     assert shown(RESULT).splitlines() == [
-        "[run] of it",
+        "The model has an accuracy of 0.965 on held-out rows.",
         "seeded run: no privacy for these labels (anyone who knows seed 7 can compute every flip)",
+        "Without a seed, the epsilon against the learner alone would be 1.235 at delta 1.24e-2.",
+        "Without a seed, the local epsilon, which holds whatever all others do, would be 2.905 at delta 0.",
         "",
-        "peers     1455",
-        "outcomes  1454 reported, 1 failed",
-        "accuracy  private 0.965, non-private 0.991, majority 0.623",
-        "seconds   prepare 1.2, join 26.0, total 61.0",
-        "messages  39,123, 12.3 MB",
+        "accuracy 0.965; without privacy 0.991",
         "",
-        "who learns what        epsilon  at delta  method",
-        "learner alone            1.235   1.24e-2  exact",
-        "learner with 1 member    1.235   1.13e-1  bound",
-        "learner with everyone    2.905   1.13e-1  local",
-        "members alone            0.000         0  encryption",
+        "the guarantee without a seed, in the worst of 2 clusters; it protects labels, not features",
+        "who learns what                                 epsilon  at delta  method",
+        "learner alone                                     1.235   1.24e-2  exact",
+        "learner and 1 member that follows the protocol    1.235   1.13e-1  upper bound",
+        "learner and a malicious member, or all            2.905         0  own flip only",
+        "members without the learner                       0.000         0  encryption",
         "",
-        "protects labels, not features",
-        "cluster  size      flip  epsilon  at delta  local epsilon",
-        "      0    25  0.051912    1.000   1.60e-3          2.905",
-        "      1     9       0.1    1.235   1.24e-2          2.198",
+        "cluster  members  flip probability  epsilon  at delta  local epsilon",
+        "      0       25          0.051912    1.000   1.60e-3          2.905",
+        "      1        9               0.1    1.235   1.24e-2          2.198",
+        "",
+        "[run] of it: 1,455 peers, 1,454 reported, 1 failed; 39,123 messages, 12.3 MB; 61.0 s",
     ]
 
 
@@ -69,9 +69,9 @@ def test_a_deployment_has_neither_a_seed_warning_nor_baselines():
     deployed = msgspec.structs.replace(
         RESULT, seed=None, messages=None, accuracy=Accuracy(private=0.9, non_private=None, majority=None)
     )
-    assert "study" not in shown(deployed)
+    assert "seed" not in shown(deployed)
     assert "messages" not in shown(deployed)
-    assert "accuracy  private 0.900\n" in shown(deployed)
+    assert "\naccuracy 0.900\n" in shown(deployed)
     assert result_table.HELD_OUT in shown(deployed)
     assert result_table.HELD_OUT not in shown(RESULT)
 
@@ -81,9 +81,9 @@ def test_an_infinite_epsilon_is_explained():
         RESULT.clusters[0], flip_probability=0.0, epsilon=math.inf, local_epsilon=math.inf
     )
     text = shown(msgspec.structs.replace(RESULT, clusters=[cluster]))
-    assert text.splitlines()[-2].split() == ["0", "25", "0", "inf", "1.60e-3", "inf"]
-    assert text.splitlines()[-1] == "inf: no privacy at this flip probability"
-    assert "no privacy at" not in shown(RESULT)
+    assert text.splitlines()[-4].split() == ["0", "25", "0", "inf", "1.60e-3", "inf"]
+    assert text.splitlines()[-3] == "inf: unlimited, which means no privacy"
+    assert "inf:" not in shown(RESULT)
 
 
 def test_both_epsilons_have_the_same_style():
@@ -91,7 +91,7 @@ def test_both_epsilons_have_the_same_style():
     console = Console(file=file, force_terminal=True, color_system="truecolor", highlight=False, width=100)
     console.print(result_table.render(RESULT, title="x"))
     rows = [line for line in file.getvalue().splitlines() if "1.60e-3" in line or "local epsilon" in line]
-    rows = [row for row in rows if "learner" not in row]
+    rows = [row for row in rows if "learner" not in row and "seed" not in row]
     assert len(rows) == 2
     assert not any("\x1b" in row for row in rows)  # both without a style
     assert "\x1b" in file.getvalue()
@@ -112,7 +112,21 @@ def test_deltas_are_rounded_up(value, text):
 
 
 def test_many_clusters_are_cut_so_that_the_verdict_stays_on_the_screen():
-    many = [msgspec.structs.replace(RESULT.clusters[0], id=i) for i in range(result_table.MOST_CLUSTERS + 5)]
+    many = [msgspec.structs.replace(RESULT.clusters[0], id=i, size=20 + (i + 3) % 10) for i in range(10)]
+    assert shown(msgspec.structs.replace(RESULT, clusters=many[:9])).count("0.051912") == 9
     text = shown(msgspec.structs.replace(RESULT, clusters=many))
-    assert text.count("0.051912") == result_table.MOST_CLUSTERS
-    assert "and 5 more clusters" in text
+    assert [line.split()[:2] for line in text.splitlines() if "0.051912" in line] == [["7", "20"], ["6", "29"]]
+    assert "the smallest and the largest of 10 clusters" in text
+
+
+@pytest.mark.parametrize(
+    ("changes", "said"),
+    [
+        ({"accuracy": Accuracy(private=None, non_private=None, majority=None, held_out=0)}, "no rows were held out"),
+        ({"accuracy": Accuracy(private=None, non_private=None, majority=None, held_out=9)}, "No model was trained"),
+        ({"views": [], "clusters": []}, "there is no guarantee"),
+        ({"complete": False}, "stopped early"),
+    ],
+)
+def test_the_first_lines_say_what_is_missing(changes, said):
+    assert said in shown(msgspec.structs.replace(RESULT, **changes)).partition("\n\n")[0]

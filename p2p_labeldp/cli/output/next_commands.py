@@ -1,0 +1,68 @@
+"""The commands that a user may want after a round, written so that a shell runs them as printed."""
+
+from __future__ import annotations
+
+import itertools
+import os
+import shutil
+import sys
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+_PROGRAM = "p2p-labeldp"
+_SHARD_PEERS = 100  # in one suggested container; few containers fit the memory of a laptop
+_MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
+
+
+def for_saved_run(directory: str) -> str:
+    """Returns lines that say how to check and show a saved run."""
+    path = _argument(directory)
+    return formatted({"check the saved run": ["verify", path], "write a page about it": ["report", path]})
+
+
+def for_configuration(configuration: str, settings: Sequence[str], *, peers: int) -> str:
+    """Returns lines that say how to measure and deploy a configuration of resampling.
+
+    Args:
+        configuration: Its name or path.
+        settings: Changes to it, as ``--set`` takes them.
+        peers: Number of peers in its round.
+    """
+    chosen = [_argument(configuration), *(word for setting in settings for word in ("--set", setting))]
+    commands = {"measure the privacy": ["measure", *chosen, "--sizes", "8,32,128", "--out", _unused("measured")]}
+    if peers <= _MOST_PEERS:
+        sizes = ["--peers", str(peers), "--shards", str(-(-peers // _SHARD_PEERS))]
+        commands["deploy in containers"] = ["deploy", "compose", *chosen, *sizes, "--out", _unused("round")]
+    return formatted(commands)
+
+
+def formatted(commands: Mapping[str, Sequence[str]]) -> str:
+    """Formats each command as one line, after its purpose."""
+    from p2p_labeldp.data.user_tables.findings import quoted
+
+    width = max(map(len, commands)) + 1
+    return "\n".join(
+        f"to {purpose + ':':<{width}} {quoted([*_program(), *words])}" for purpose, words in commands.items()
+    )
+
+
+def _program() -> list[str]:
+    """Returns the words that start this program. After ``make demo``, for example, it is not on the search path."""
+    started = Path(sys.argv[0])
+    if shutil.which(_PROGRAM) is None:
+        if started.name == _PROGRAM:
+            return [sys.argv[0]]
+        if started.parts[-2:] == ("p2p_labeldp", "__main__.py"):
+            return [sys.executable, "-m", "p2p_labeldp"]
+    return [_PROGRAM]
+
+
+def _argument(path: str) -> str:
+    """Returns the path in a form that a command cannot take for an option."""
+    return f".{os.sep}{path}" if path.startswith("-") else path
+
+
+def _unused(name: str) -> str:
+    """Returns the first of ``name``, ``name-2``, ... that is not in the working directory."""
+    names = itertools.chain([name], (f"{name}-{number}" for number in itertools.count(2)))
+    return next(free for free in names if not os.path.lexists(free))

@@ -1,0 +1,98 @@
+"""The answers of a run in plain words: whether the model is of use, and what each adversary can learn.
+
+The terminal, the report page and the dashboard all show these texts. Stored results keep the technical ones.
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+
+from p2p_labeldp.reports import explanations
+from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results.ordered_views import ordered
+from p2p_labeldp.results.result import Result, ViewResult
+
+_METHODS = {
+    "local:": "own flip only",
+    "the local value": "own flip only",
+    "own share of the noise": "own noise only",
+    "encryption:": "encryption",
+    "trusted:": "sees the true labels",
+    "no mechanism": "labels are unchanged",
+    "exact:": "exact",
+}
+"""Plain name of a stored method that contains the key. The first match counts; every other method is a bound."""
+_BOUND = "upper bound"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Protection:
+    """The guarantee against one adversary, as it is shown.
+
+    Args:
+        adversary: Name of the adversary.
+        sees: What the adversary sees, in sentences.
+        guarantee: Epsilon and delta, made comparable with those of weaker adversaries.
+        method: Plain name of the calculation.
+    """
+
+    adversary: str
+    sees: str
+    guarantee: ViewResult
+    method: str
+
+
+def protections(result: Result) -> list[Protection]:
+    """Returns the guarantee of the worst cluster against each adversary."""
+    found, mechanism = [], _mechanism(result)
+    for stored, shown in zip(result.views, ordered(result.views), strict=True):
+        name, sees = explanations.adversary(stored.view, mechanism)
+        method = next((plain for part, plain in _METHODS.items() if part in stored.method), _BOUND)
+        if method == "exact" and shown != stored:
+            method = _BOUND
+        found.append(Protection(adversary=name, sees=sees, guarantee=shown, method=method))
+    return found
+
+
+def _mechanism(result: Result) -> str:
+    """Returns a mechanism with the same adversaries as the run's. A result names only the methods of its guarantees."""
+    methods = " ".join(view.method for view in result.views)
+    if any(view.view == "mates" for view in result.views):
+        return "permute" if "permutation" in methods else "resampling"
+    return "masked_counts" if "share of the noise" in methods else "uniform_rr"
+
+
+def usefulness(result: Result) -> str:
+    """Says in one sentence whether the model is of use, or why that is not known."""
+    if result.verdict is not None:
+        return f"The model is {result.verdict.sentence}."
+    if result.accuracy.private is not None:
+        return f"The model has an accuracy of {result.accuracy.private:.3f} on held-out rows."
+    if result.accuracy.held_out == 0 and result.outcomes.get("reported"):
+        return "The model was not tested, because no rows were held out."
+    return "No model was trained: there were no reports."
+
+
+def privacy(result: Result) -> list[str]:
+    """States epsilon against the learner and the local epsilon, in one sentence each.
+
+    A seeded run has no privacy, so its sentences are about the same run without a seed.
+    """
+    views = {view.view: view for view in ordered(result.views)}
+    learner, local = views.get("learner"), views.get("learner+all")
+    if learner is None:
+        return ["No cluster took part, so no label was released and there is no guarantee."]
+    if math.isinf(learner.epsilon):
+        return ["The labels have no privacy: the learner can learn them."]
+    the, verb = ("Without a seed, the", "would be") if result.study else ("The", "is")
+    alone = f"{the} epsilon against the learner alone {verb} {_at_delta(learner)}."
+    if "curator" in views:
+        return [alone, "There is no local epsilon: a trusted curator sees the true labels."]
+    if local is None or math.isinf(local.epsilon):
+        return [alone, "There is no local epsilon: with the help of others, the learner can learn the labels."]
+    return [alone, f"{the} local epsilon, which holds whatever all others do, {verb} {_at_delta(local)}."]
+
+
+def _at_delta(view: ViewResult) -> str:
+    return f"{places_up(view.epsilon)} at delta {digits_up(view.delta) if view.delta else 0}"
