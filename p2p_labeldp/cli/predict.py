@@ -62,6 +62,8 @@ def command(
         text = scored(rows, found, model)
     for note in rows.notes:
         typer.echo(f"note: {note}", err=True)
+    if rows.hidden_rows or rows.hidden_columns:
+        typer.echo("note: the workbook has hidden rows or columns, and the output shows them", err=True)
     if out is None:
         typer.echo(text, nl=False)  # writes UTF-8 where the locale is ASCII
     else:

@@ -34,21 +34,22 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     spellings, ambiguous = merged(counts) if len(counts) <= MOST_TEXTS else ({}, [])
     for text, meant in spellings.items():
         counts[meant] += counts.pop(text)
-    date = next((text for text in counts if _DATE.fullmatch(text)), None)
     if len(counts) > MAX_CATEGORIES:
         many = len(counts) > sum(counts.values()) / 2
         why = f"{len(counts)} different texts, {'an identifier or free text' if many else 'too many for categories'}"
-        if date is not None:  # not quoted: notes are saved, and a column that is left out is not public
+        if any(
+            map(_DATE.fullmatch, counts)
+        ):  # not quoted: notes are saved, and a column that is left out is not public
             hint = f"{hint}; to use its dates, add a column with a number of days"
         return column.left_out(why, hint=hint)
     if len(counts) == 1 and not column.missing:
         return column.left_out("it never changes")
     findings = [*_merge_notes(column, spellings), *_spelling_notes(column, ambiguous, counts)]
-    if date is not None and not _ISO.fullmatch(date):
+    categories = tuple(sorted(counts))
+    if date := next((text for text in categories if _DATE.fullmatch(text) and not _ISO.fullmatch(text)), None):
         findings.append(
             column.note(f"{column.name!r}: dates such as {date!r} are categories, named as they are written")
         )
-    categories = tuple(sorted(counts))
     reading = CategoryColumn(
         name=column.name,
         categories=(*categories, "missing") if column.missing else categories,

@@ -7,10 +7,13 @@ import fnmatch
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 
 READ = "data.read"
+HIDDEN_ROWS = "hidden rows"
+"""Stands for the hidden rows of a workbook in ``--leave-out`` and ``--keep``."""
 KINDS = ("number", "category")
 _FORMS = "COLUMN:TEXT=READING, COLUMN:number or COLUMN:category"
 
@@ -26,6 +29,7 @@ class Choices:
         encoding: The encoding, by a name that Python knows.
         leave_out: Columns that are not used as features. ``*`` matches any characters.
         keep: Columns that are features though they look like identifiers or have many missing values. ``*`` as above.
+            ``HIDDEN_ROWS`` here or in ``leave_out`` says whether the hidden rows of a workbook take part.
         read: Replacements for cell texts, and column types: ``COLUMN:TEXT=REPLACEMENT``, ``COLUMN:TEXT=`` for a missing
             value, ``COLUMN:number`` or ``COLUMN:category``.
         sheet: Sheet of a workbook, by name.
@@ -71,9 +75,34 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
     """Returns the columns that match ``names``. ``*`` matches any characters, unless it is part of a column's name."""
     found: set[str] = set()
     for name in names:
+        if name == HIDDEN_ROWS and name not in rows.names:
+            continue
         alike = fnmatch.filter(rows.names, name.replace("[", "[[]")) if "*" in name and name not in rows.names else []
         found.update(alike or [check_column(name, rows, key)])
     return found
+
+
+def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
+    """Returns the rows that take part, with a note or question if a workbook hides some.
+
+    Only the screen gets their number: a filter on the label column hides the rows of one class.
+
+    Raises:
+        ConfigurationError: All rows are hidden.
+    """
+    if not rows.hidden_rows or (HIDDEN_ROWS in choices.keep and HIDDEN_ROWS not in choices.leave_out):
+        return rows, []
+    leave_out, keep = ("--leave-out", HIDDEN_ROWS), ("--keep", HIDDEN_ROWS)
+    if len(rows.hidden_rows) == len(rows):
+        raise ConfigurationError(f"the workbook hides all rows; remove its filter, or add {quoted(keep)}", field=FIELD)
+    hides = f"the workbook hides {len(rows.hidden_rows)} of {len(rows)} rows, first {rows.place(rows.hidden_rows[0])}"
+    if HIDDEN_ROWS in choices.leave_out:
+        return rows.visible(), [Finding(text=f"{hides}; they take no part", saved="hidden rows take no part")]
+    ask = f"say whether they take part: {quoted(leave_out)} or {quoted(keep)}"
+    question = Finding(
+        text=f"{hides}; {ask}", saved=f"the workbook has hidden rows; {ask}", answer=leave_out, open=True
+    )
+    return rows.visible(), [question]
 
 
 def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:

@@ -11,7 +11,7 @@ import csv
 import io
 import re
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import islice
 from pathlib import Path
 
@@ -50,7 +50,14 @@ def read(path: str | Path, *, encoding: str | None = None, separator: str | None
     return parse(found.data, encoding=encoding, separator=separator)
 
 
-def parse(data: bytes, *, encoding: str | None = None, separator: str | None = None, label: str | None = None) -> Rows:
+def parse(
+    data: bytes,
+    *,
+    encoding: str | None = None,
+    separator: str | None = None,
+    label: str | None = None,
+    classes: Sequence[str] = (),
+) -> Rows:
     """Parses a delimited text file into a table. ``label``, the label column's name, helps to find the header."""
     if separator is not None and separator not in SEPARATORS:
         raise ConfigurationError(f"{separator!r} given; it must be ',', ';', '|' or a tab", field="data.separator")
@@ -68,7 +75,7 @@ def parse(data: bytes, *, encoding: str | None = None, separator: str | None = N
     chosen, header = _separator(sample, separator, label)
     check_size(data.count(b"\n") - header.line, len(header.names))  # fail before the slow parsing
     parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
-    found = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"))
+    found = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"), classes=classes)
     return Rows(
         names=found.names,
         columns=found.columns,

@@ -6,8 +6,9 @@ the file's field separator. Programs put semicolons between fields where the com
 
 from __future__ import annotations
 
+import heapq
+import zlib
 from collections.abc import Mapping
-from itertools import islice
 
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.findings import Finding
@@ -62,7 +63,10 @@ def _signs(cells: Cells) -> Signs:
     texts = cells.texts
     if cells.typed is not None:
         texts = [text for text, typed in zip(texts, cells.typed.tolist(), strict=True) if not typed]
-    sample = list(islice((text for text in texts if text), SAMPLE))
+    if cells.plain:
+        return signs(texts)
+    # The first texts would make the result depend on the order of rows. A checksum picks the same ones in any order.
+    sample = heapq.nsmallest(SAMPLE, filter(None, texts), key=lambda text: zlib.crc32(text.encode(errors="replace")))
     numbers = sum(text[:1].isdecimal() or number(text, "") is not None for text in sample)
     return signs(texts) if numbers > len(sample) / 2 else Signs()
 
@@ -89,6 +93,7 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
             f"{',' if commas else '.'} for {fraction}, or --decimal {'.' if commas else ','} for {whole}",
             column=name,
             open=True,
+            saved=f"{name!r}: its numbers can have a thousands separator or a decimal sign; use --decimal",
         )
     ]
 
@@ -107,7 +112,8 @@ def _noted(name: str, evidence: Signs, sign: str, *, because: str) -> list[Findi
     value = f"{read.value:.15g}" if read else text
     return [
         Finding(
-            text=f"{text!r} in {name!r} is read as {value}, because {because}; --decimal {other} reads it otherwise"
+            text=f"{text!r} in {name!r} is read as {value}, because {because}; --decimal {other} reads it otherwise",
+            saved=f"{name!r}: {sign!r} is taken for the decimal sign; --decimal {other} reads its numbers otherwise",
         )
     ]
 
@@ -118,4 +124,5 @@ def _mixed(name: str, one: Signs) -> Finding:
         "rows, or choose one with --decimal",
         column=name,
         open=True,
+        saved=f"{name!r}: it has decimal commas and decimal points; use one sign, or choose one with --decimal",
     )

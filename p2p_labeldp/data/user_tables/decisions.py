@@ -66,9 +66,12 @@ class Column:
         number = int(self.counts[codes].sum())
         return "1 row" if number == 1 else f"{number} rows"
 
-    def note(self, text: str, *answer: str, open: bool = False) -> Finding:
-        """Returns a note or question about this column. ``answer`` has the options that would settle it."""
-        return Finding(text=text, column=self.name, answer=answer, open=open)
+    def note(self, text: str, *answer: str, open: bool = False, saved: str = "") -> Finding:
+        """Returns a note or question about this column.
+
+        ``answer`` has the options that would settle it. ``saved`` follows the column's name in files; see ``Finding``.
+        """
+        return Finding(text=text, column=self.name, answer=answer, open=open, saved=saved and f"{self.name!r}: {saved}")
 
     def read_as(self, what: str) -> tuple[str, str]:
         """Returns the arguments ``--read COLUMN:what`` for this column."""

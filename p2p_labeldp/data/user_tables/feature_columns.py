@@ -1,9 +1,9 @@
 """Decides how each feature column of a table is read. The decisions never depend on labels.
 
 A numeric column becomes one feature. Its missing values are replaced by the median and marked in an extra feature. A
-column of a few texts becomes a 0/1 column for each text, or one column if there are two. Three kinds of columns are
-left out, each with a note: columns that never change, identifiers, and columns of too many texts. A question is asked
-where only the owner of the table can know the answer: numbers mixed with words, and columns that are mostly empty.
+column of a few texts becomes a 0/1 column for each text, or one column if there are two. Four kinds of columns are left
+out, each with a note: hidden ones, those that never change, identifiers, and those of too many texts. A question is
+asked where only the owner of the table can know the answer: numbers mixed with words, and mostly empty columns.
 """
 
 from __future__ import annotations
@@ -112,7 +112,7 @@ def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
         if name in left_out:
             found.summaries.append(column.summary("left out", why="as asked"))
             continue
-        decision = _decided(column)
+        decision = _hidden(column) if name in rows.hidden_columns and not column.keep else _decided(column)
         found.summaries.append(decision.summary)
         found.findings += decision.findings
         if decision.reading is not None:
@@ -136,6 +136,13 @@ def _check_feature_count(found: Features, label: str) -> None:
             f"--leave-out '{found.source[-1][:4]}*'",
             field=FIELD,
         )
+
+
+def _hidden(column: Column) -> Decision:
+    why = "it is hidden in the workbook"
+    keep, leave_out = ("--keep", column.name), ("--leave-out", column.name)
+    text = f"left out {column.name!r}: {why}; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public"
+    return Decision(summary=column.summary("left out", why=why), findings=[column.note(text, *leave_out)])
 
 
 def _decided(column: Column) -> Decision:

@@ -23,6 +23,8 @@ class Finding:
         open: Whether it is a question that the user must answer before the table can be used.
         reads_labels: Whether the sentence depends on individual labels. If so, it is shown but never saved.
         field: Configuration key to name if the question is raised as an error.
+        saved: The sentence for files, if ``text`` has a line number or quotes a cell. In a table that is sorted by its
+            label, both can reveal labels.
     """
 
     text: str
@@ -31,6 +33,12 @@ class Finding:
     open: bool = False
     reads_labels: bool = False
     field: str = FIELD
+    saved: str = ""
+
+
+def saved_notes(findings: Iterable[Finding]) -> tuple[str, ...]:
+    """Returns the sentences that files may hold, sorted. They do not depend on labels or on the order of rows."""
+    return tuple(sorted({finding.saved or finding.text for finding in findings if not finding.reads_labels}))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

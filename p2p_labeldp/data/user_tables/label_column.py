@@ -18,7 +18,7 @@ from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.column_readings import MISSING
-from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, short
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short
 from p2p_labeldp.data.user_tables.spellings import abbreviated, folded, merged, mistyped
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
@@ -27,7 +27,7 @@ MAX_READ = 20  # classes read from a column; more are a measurement, or must be 
 FEW = 10  # with three or more classes, a class with fewer rows gets a note
 FIELD, CLASSES = "data.label", "data.classes"
 UNLABELLED = MISSING - {"-", "--", "."}
-"""Texts for a missing label. A dash can be a class: some tables have + and -."""
+"""Texts for a missing label, unless the user gives them as classes. A dash can be a class: some tables have + and -."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,7 +58,7 @@ def labels(
     found = examine(cells, name=name, classes=classes)
     if found.space is None:
         raise UnsettledTable(found.findings)
-    return found.indices, found.space, [finding.text for finding in found.findings if not finding.reads_labels]
+    return found.indices, found.space, list(saved_notes(found.findings))
 
 
 def examine(
@@ -85,9 +85,11 @@ def examine(
     replacements = choice.texts if choice else {}
     meant = [replacements.get(text, text) for text in cells.texts]
     counts: dict[str, int] = {}
-    for text, rows in zip(meant, cells.counts().tolist(), strict=True):
+    for text, rows in sorted(zip(meant, cells.counts().tolist(), strict=True)):
         counts[text] = counts.get(text, 0) + rows
-    missing = sum(counts.pop(text) for text in list(counts) if text.lower() in UNLABELLED)
+    unlabelled = UNLABELLED - {folded(given) for given in classes or () if given}
+    gaps = [text for text in counts if text.lower() in unlabelled]
+    missing = sum(map(counts.pop, gaps))
     if not counts:
         raise ConfigurationError(f"column {name!r} is empty; choose the column that holds the label", field=FIELD)
     if missing > MAX_MISSING * len(cells):
@@ -100,6 +102,9 @@ def examine(
     if missing:
         subject, verb = ("1 row", "takes") if missing == 1 else (f"{missing} rows", "take")
         findings.append(Finding(text=f"{subject} without a label in {name!r} {verb} no part", column=name))
+    if word := next(filter(str.isalpha, gaps), None):
+        text = f"{word!r} in {name!r} is read as no label, and it is public who has none; if it is a class, name all"
+        findings.append(Finding(text=f"{text} classes with --classes", column=name, reads_labels=True, field=FIELD))
     if classes is None:
         space, more = _read(counts, questions)
         findings += more

@@ -72,10 +72,9 @@ def _numbers(column: Column, reading: NumberColumn, values: Floats, findings: li
         )
     findings += [*_missing_codes(column, values), *_dates(column, distinct)]
     by_row = values[column.cells.codes]
-    reading = msgspec.structs.replace(
-        reading, median=float(np.median(by_row[~np.isnan(by_row)] if gaps else by_row)), marked=gaps > 0
-    )
-    extremes = float(distinct.min()), float(distinct.max())
+    median = float(np.median(by_row[~np.isnan(by_row)] if gaps else by_row)) + 0.0  # rows can have both -0 and 0
+    reading = msgspec.structs.replace(reading, median=median, marked=gaps > 0)
+    extremes = float(distinct.min()) + 0.0, float(distinct.max()) + 0.0
     return Decision(
         summary=column.summary("number", extremes=extremes, missing=absent),
         reading=reading,
@@ -125,12 +124,14 @@ def _question(column: Column, words: list[int]) -> Decision:
     more = "" if len(words) == 1 else f" and {len(words) - 1} other text{'s' * (len(words) > 2)}"
     kinds = int(column.present.sum())
     categories = f", {column.say_read('category')}" if kinds <= MAX_CODES else ""
-    answers = [argument for code in words[:MAX_CODES] for argument in column.read_as(f"{column.cells.texts[code]}=")]
+    texts = sorted(column.cells.texts[code] for code in words[:MAX_CODES])
+    answers = [argument for word in texts for argument in column.read_as(f"{word}=")]
     finding = column.note(
         f"column {name!r} holds numbers, but {text[:40]!r} in {column.place(words[0])}{more}; put a number or nothing"
         f" there, {column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}",
         *(answers if len(words) <= MAX_CODES else ("--leave-out", name)),
         open=True,
+        saved="its numbers are mixed with texts",
     )
     return Decision(summary=column.summary("left out", why="it mixes numbers with texts"), findings=[finding])
 
@@ -141,17 +142,16 @@ def _codes(column: Column) -> Decision | None:
     With more than ``MAX_CODES`` distinct texts, codes like 0100 count as numeric, and codes like 1E2 are left out.
     """
     texts = column.cells.texts
-    found = _CODE.search("\n".join(texts))
-    if found is None:
+    found = _CODE.findall("\n".join(texts))
+    if not found:
         return None
-    code = found[0]
     if int(column.present.sum()) <= MAX_CODES:
         decision = category_column(column)
-        decision.findings.append(
-            column.note(f"{column.name!r}: {code!r} is read as a name; {column.say_read('number')} reads numbers")
-        )
+        hint = f"{column.say_read('number')} reads numbers"
+        text = f"{column.name!r}: {found[0]!r} is read as a name; {hint}"
+        decision.findings.append(column.note(text, saved=f"its codes are read as names; {hint}"))
         return decision
-    if code[0] != "0":
+    if any(code[0] != "0" for code in found):
         return column.left_out(
             "codes with an E between digits", hint=f" ({column.say_read('number')} if it is a number)"
         )
@@ -169,7 +169,9 @@ def _units(column: Column, unusual: dict[int, Number | None]) -> list[Finding]:
     text = column.cells.texts[one]
     if not others:
         form = unusual[one]
-        return [column.note(f"{column.name!r}: {text!r} is read as {form.value:.15g}")] if form else []
+        assert form is not None
+        saved = "its numbers are read without their unit"
+        return [column.note(f"{column.name!r}: {text!r} is read as {form.value:.15g}", saved=saved)]
     other = others[0]
     return [
         column.note(
@@ -178,6 +180,7 @@ def _units(column: Column, unusual: dict[int, Number | None]) -> list[Finding]:
             f" or {quoted(['--leave-out', column.name])}",
             *("--leave-out", column.name),
             open=True,
+            saved="it has several units",
         )
     ]
 
@@ -192,7 +195,8 @@ def _limits(column: Column, unusual: dict[int, Number | None]) -> list[Finding]:
     return [
         column.note(
             f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {form.value:.15g}{more};"
-            f" {column.say_read(f'{text}=')} reads it as missing"
+            f" {column.say_read(f'{text}=')} reads it as missing",
+            saved=f"a limit or estimate is read as its number in {column.how_often(codes)}",
         )
     ]
 
@@ -227,7 +231,7 @@ def _missing_codes(column: Column, values: Floats) -> list[Finding]:
         if not codes:
             continue
         others = values[[code for code in suspects if values[code] not in numbers]]
-        text = column.cells.texts[codes[0]]
+        text = min(column.cells.texts[code] for code in codes)
         findings.append(
             column.note(
                 f"{column.name!r}: {text} in {column.how_often(codes)}, all others are {others.min():.15g} to"

@@ -115,21 +115,30 @@ class Signs:
 
 
 def signs(texts: Iterable[str]) -> Signs:
-    """Collects evidence for the decimal sign of a column: the first example for each field of ``Signs``."""
+    """Collects evidence for the decimal sign of a column: the first example for each field of ``Signs``.
+
+    Which fields have an example does not depend on the order of the texts.
+    """
     seen = Signs()
     for text in texts:
         if "," in text:
-            if seen.comma is None or (seen.either_comma is None and text[-4:-3] == ","):
+            if not (seen.comma and _adds_nothing(text, ",", seen.either_comma)):
                 _add_evidence(text, seen)
         elif "." in text:
-            if seen.point is None or (seen.either_point is None and text[-4:-3] == "."):
+            if not (seen.point and _adds_nothing(text, ".", seen.either_point)):
                 _add_evidence(text, seen)
-        elif seen.ungrouped is None or seen.small is None:
+        elif text and (seen.ungrouped is None or seen.small is None):
             if len(text) <= 3:
                 seen.small = seen.small or text
             elif text.isdecimal():
                 seen.ungrouped = seen.ungrouped or text
     return seen
+
+
+def _adds_nothing(text: str, sign: str, either: str | None) -> bool:
+    """Returns whether a text is a plain number that only confirms ``sign``. This spares most cells the full parser."""
+    whole, _, fraction = text.lstrip("-").partition(sign)
+    return whole.isdecimal() and fraction.isdecimal() and (either is not None or len(fraction) != 3)
 
 
 def _add_evidence(text: str, seen: Signs) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 import numpy as np
 import numpy.typing as npt
@@ -26,9 +27,14 @@ _SAMPLE = 200  # rows that show what the first column holds
 
 
 def real_rows(
-    columns: list[Cells], names: list[str], lines: npt.NDArray[np.int64]
+    columns: list[Cells], names: list[str], lines: npt.NDArray[np.int64], *, classes: Sequence[str] = ()
 ) -> tuple[npt.NDArray[np.bool_], list[str]]:
-    """Returns a mask of the data rows, and notes about the lines that are left out."""
+    """Returns a mask of the data rows, and notes about the lines that are left out.
+
+    The user's ``classes``, such as 'null' or 'average', count as ordinary texts in the column that they describe.
+    """
+    if special := {folded(name) for name in classes if is_missing(name) or folded(name) in TOTALS}:
+        columns = [_as_classes(column, special, {folded(name) for name in classes}) for column in columns]
     filled = np.zeros(len(lines), dtype=np.int64)
     repeated = np.ones(len(lines), dtype=np.bool_)
     written = np.zeros(len(lines), dtype=np.bool_)
@@ -68,6 +74,14 @@ def real_rows(
         )
         is_data[rows] = False
     return is_data, notes
+
+
+def _as_classes(column: Cells, special: set[str], classes: set[str]) -> Cells:
+    """Returns the column with an ordinary word in place of the ``special`` texts, if most of its rows have a class."""
+    texts = [folded(text) for text in column.texts]
+    if 2 * column.counts()[[text in classes for text in texts]].sum() <= len(column):
+        return column
+    return Cells([f"class {text}" if folded(text) in special else text for text in column.texts], column.codes)
 
 
 def _places(lines: npt.NDArray[np.int64]) -> str:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+
+import numpy as np
 
 from p2p_labeldp.data.user_tables.cells import Cells
 
@@ -16,8 +18,10 @@ class Rows:
         names: Names of the columns, each once.
         columns: Their cells. Lists of texts are accepted too.
         separator: The character between fields; empty for formats without one, such as workbooks.
-        notes: How the file was read, where it was not obvious.
+        notes: How the file was read, where it was not obvious. They name lines and quote them, so they are never saved.
         lines: Line on which each row ends, counted from 1 at the top of the file; None if there is no file.
+        hidden_rows: Indices of the rows that a workbook hides, by hand or by a filter.
+        hidden_columns: Names of the columns that a workbook hides.
     """
 
     names: list[str]
@@ -25,6 +29,8 @@ class Rows:
     separator: str
     notes: list[str]
     lines: Sequence[int] | None = None
+    hidden_rows: Sequence[int] = ()
+    hidden_columns: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         """Converts columns that were given as lists of texts to ``Cells``."""
@@ -38,6 +44,12 @@ class Rows:
     def column(self, name: str) -> Cells:
         """Returns the cells of the column with this name, which must exist."""
         return self.columns[self.names.index(name)]
+
+    def visible(self) -> Rows:
+        """Returns the table without its hidden rows."""
+        kept = np.delete(np.arange(len(self)), list(self.hidden_rows))
+        lines = None if self.lines is None else np.asarray(self.lines)[kept].tolist()
+        return replace(self, columns=[column.rows(kept) for column in self.columns], lines=lines, hidden_rows=())
 
     def __len__(self) -> int:
         return len(self.columns[0])

@@ -1,4 +1,7 @@
-"""Finds different spellings of the same word, abbreviations, and probable typing errors."""
+"""Finds different spellings of the same word, abbreviations, and probable typing errors.
+
+No result depends on the order in which the texts are given, because that is the order of the rows.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, s
         case can matter, as in the genotypes AA, Aa and aa.
     """
     groups: defaultdict[str, list[str]] = defaultdict(list)
-    for text in counts:
+    for text in sorted(counts):
         groups[folded(text)].append(text)
     same: dict[str, str] = {}
     unsure: list[tuple[str, str]] = []
@@ -49,13 +52,14 @@ def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, s
 
 def abbreviated(texts: Collection[str]) -> dict[str, str]:
     """Maps each common abbreviation among ``texts`` to its full word, if that word is among them too."""
+    texts = sorted(texts)
     words = {ABBREVIATIONS[folded(text)]: text for text in texts if folded(text) in ABBREVIATIONS}
     return {text: words[folded(text)] for text in texts if folded(text) in words}
 
 
 def mistyped(counts: Mapping[str, int]) -> list[tuple[str, str]]:
     """Finds probable typing errors. Returns pairs of a rare text and a frequent text that is one letter apart."""
-    common = sorted(counts, key=lambda text: -counts[text])
+    common = sorted(counts, key=lambda text: (-counts[text], text))
     found = []
     for text in reversed(common):
         for other in common:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -15,9 +16,9 @@ from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns, label_column, table_files
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_column, column_choices
+from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_column, chosen_rows, column_choices
 from p2p_labeldp.data.user_tables.column_readings import TableReading
-from p2p_labeldp.data.user_tables.findings import FIELD, ColumnSummary, Finding, UnsettledTable
+from p2p_labeldp.data.user_tables.findings import FIELD, ColumnSummary, Finding, UnsettledTable, saved_notes
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
@@ -26,6 +27,7 @@ from p2p_labeldp.randomness import Stream
 NAME = "own data"
 MIN_ROWS = 10
 """Minimum number of rows with a label. Fewer are not enough to form a cluster and to test a model."""
+_LAYOUT = "remarks on the form of the file, such as titles or totals that were left out, are on the screen only"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -37,10 +39,10 @@ class UserTable:
         labels: Private labels as indices into ``label_space``, shape (n,).
         label_space: The classes.
         names: Names of the features, length d.
-        notes: Notes and warnings from reading the table. None of them depends on an individual label.
+        notes: Notes and warnings that files may hold. None depends on an individual label or on the order of rows.
         reading: Rules that convert new rows in the same way; None if the table was given as an array.
         columns: How each column was read, in the order of the file.
-        findings: All notes. Some depend on single labels and must only be shown on the user's screen.
+        findings: All notes, for the user's screen only: they can name lines and single labels.
     """
 
     features: npt.NDArray[np.float64]
@@ -88,11 +90,12 @@ class Look:
     """Result of examining a table: how each column is read, with notes and open questions.
 
     Args:
-        rows: The table as its file holds it.
+        rows: The table as its file holds it, without the hidden rows unless the user keeps them.
         label: Name of the label column; None if it is not chosen yet.
         columns: How each column is read, in the order of the file.
         findings: Notes and questions for the user.
         table: The table, if no question is open and a label is chosen.
+        all_rows: The table with its hidden rows; None means ``rows``.
     """
 
     rows: Rows
@@ -100,6 +103,7 @@ class Look:
     columns: tuple[ColumnSummary, ...]
     findings: tuple[Finding, ...]
     table: UserTable | None = None
+    all_rows: Rows | None = None
 
     @property
     def questions(self) -> tuple[Finding, ...]:
@@ -108,7 +112,7 @@ class Look:
 
     def again(self, choices: Choices) -> Look:
         """Examines the same table with other options. The file is not read again."""
-        return look_at(self.rows, label=self.label, choices=choices)
+        return look_at(self.all_rows or self.rows, label=self.label, choices=choices)
 
 
 def load(path: str | Path, *, label: str, choices: Choices | None = None) -> UserTable:
@@ -146,16 +150,18 @@ def look(path: str | Path, *, label: str | None = None, choices: Choices | None 
 
 def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
     """Examines a table that is already in memory; see ``look``."""
+    chosen, hidden = chosen_rows(rows, choices)
+    notes = [*(Finding(text=note, saved=_LAYOUT) for note in rows.notes), *hidden]
     if label is None:
-        found = feature_columns.examine(rows, label="", choices=choices)
-        notes = [Finding(text=note) for note in rows.notes]
-        return Look(rows=rows, label=None, columns=tuple(found.summaries), findings=(*notes, *found.findings))
+        found = feature_columns.examine(chosen, label="", choices=choices)
+        findings = (*notes, *found.findings)
+        return Look(rows=chosen, label=None, columns=tuple(found.summaries), findings=findings, all_rows=rows)
     label = check_column(label, rows, label_column.FIELD)
-    return _examine(rows, rows.column(label), label=label, choices=choices)
+    return replace(_examine(chosen, chosen.column(label), label=label, choices=choices, notes=notes), all_rows=rows)
 
 
-def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
-    """Reads the labels and the features, and combines their notes and questions."""
+def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: Sequence[Finding] = ()) -> Look:
+    """Reads the labels and the features, and adds their notes and questions to the ``notes`` on the file."""
     options = column_choices(choices.read, rows).get(label, ColumnChoice())
     about_labels = label_column.examine(cells, name=label, classes=choices.classes, choice=options, place=rows.place)
     found = feature_columns.examine(rows, label=label, choices=choices)
@@ -168,7 +174,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
             "model needs several hundred",
             field=FIELD,
         )
-    findings = [*(Finding(text=note) for note in rows.notes), *about_labels.findings, *found.findings]
+    findings = [*notes, *about_labels.findings, *found.findings]
     if found.columns:
         findings += [Finding(text=text) for text in disclosure_warnings.warnings(rows, found, label=label)]
     summary = ColumnSummary(
@@ -188,7 +194,7 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices) -> Look:
         labels=about_labels.indices[has_label].astype(np.uint8),
         label_space=space,
         names=tuple(found.names),
-        notes=tuple(finding.text for finding in findings if not finding.reads_labels),
+        notes=saved_notes(findings),
         reading=TableReading(label=label, classes=space.classes, columns=tuple(found.readings)),
         columns=result.columns,
         findings=result.findings,

@@ -28,13 +28,13 @@ def read(path: str | Path, *, choices: Choices | None = None, label: str | None 
         ConfigurationError: The file is unreadable or ambiguous. The message says what to do.
     """
     options = choices or Choices()
-    found = content(path, member=options.sheet)
+    found, classes = content(path, member=options.sheet), options.classes or ()
     if found.kind == "text":
-        return parse(found.data, encoding=options.encoding, separator=options.separator, label=label)
+        return parse(found.data, encoding=options.encoding, separator=options.separator, label=label, classes=classes)
     if found.kind == "workbook":
         from p2p_labeldp.data.user_tables.workbooks import read_workbook
 
-        return read_workbook(found, sheet=options.sheet, label=label)
+        return read_workbook(found, sheet=options.sheet, label=label, classes=classes)
     from p2p_labeldp.data.user_tables.statistics_files import read_statistics_file
 
     return read_statistics_file(found)

@@ -1,7 +1,7 @@
 """Page of the command ``look``: how a table is read, and what to settle first.
 
-The page shows counts and cell texts of the table. It omits notes that depend on individual labels, so it can be shown
-to anyone who may see the features.
+The page shows counts and cell texts of the table. It omits notes that depend on individual labels, and it has no line
+numbers, so it can be shown to anyone who may see the features.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from dataclasses import replace
 from html import escape
 
 from p2p_labeldp.data.user_tables import Finding, Look
-from p2p_labeldp.data.user_tables.findings import short
+from p2p_labeldp.data.user_tables.findings import saved_notes, short
 from p2p_labeldp.reports.html import markup
 from p2p_labeldp.reports.html.style import STYLE
 
@@ -60,6 +60,6 @@ _STYLE = """
 def _remarks(title: str, findings: list[Finding], kind: str) -> str:
     if not findings:
         return ""
-    items = "".join(f'<li class="{kind}">{escape(finding.text)}</li>' for finding in findings[:MOST])
+    items = "".join(f'<li class="{kind}">{escape(note)}</li>' for note in saved_notes(findings)[:MOST])
     attribute = f' class="{kind}s"' if kind else ""
     return f"<h2>{escape(title)}</h2><ul{attribute}>{items}</ul>"

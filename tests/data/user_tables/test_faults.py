@@ -251,3 +251,59 @@ def test_one_look_shows_what_a_question_hides_and_what_reveals_the_label(tmp_pat
     assert choices.read == ("crp:pending=", "crp:999=")
     assert "--read crp:999=" in texts(found)
     assert [one.reads_labels for one in found.findings if "alone reveals the label" in one.text] == [True]
+
+
+def with_longer_rows(tmp_path, header, row):
+    path = tmp_path / "table.csv"
+    path.write_text(
+        "\n".join([header, *(row(i).format(age=30 + i * 7 % 41, state=["ill", "well"][i % 2]) for i in range(300))])
+    )
+    return path
+
+
+@pytest.mark.parametrize(
+    ("header", "row"),
+    [
+        ("age,state", lambda i: "{age},{state},"),
+        ("age;state", lambda i: "{age};{state}; "),
+        ("age\tstate", lambda i: "{age}\t{state}" + "\t" * (i % 5 > 0)),
+        ("id,age,state", lambda i: f"{i},{{age}},{{state}},"),
+        ("age,state", lambda i: f"{i},{{age}},{{state}}"),
+        ("age,state", lambda i: ",{age},{state}"),
+    ],
+)
+def test_names_stay_with_their_columns_if_rows_have_a_further_field(tmp_path, header, row):
+    path = with_longer_rows(tmp_path, header, row)
+    table = user_tables.load(path, label="state")
+    assert (table.names, table.label_space.classes) == (("age",), ("ill", "well"))
+    assert table.reading.apply(user_tables.read(path)).features[:2].tolist() == [[30], [37]]
+
+
+@pytest.mark.parametrize(
+    ("header", "row"),
+    [
+        ("age,state,remark", lambda i: f"{i},{{age}},{{state}},"),
+        ("age,state", lambda i: "{age},{state},a ward"),
+        ("id,age,state", lambda i: f"{i},{{age}},{{state}}," + "a remark" * (i == 9)),
+    ],
+)
+def test_a_further_field_that_can_be_at_either_end_is_a_question(tmp_path, header, row):
+    with pytest.raises(ConfigurationError, match="not certain which column has no name; add a name"):
+        user_tables.read(with_longer_rows(tmp_path, header, row))
+
+
+@pytest.mark.parametrize("name", ["null", "NA", "n/a", "NaN", "?", "#N/A", "average", "Total"])
+def test_a_given_class_is_a_class_whatever_its_name(tmp_path, name):
+    labels = [*["one", "two"] * 29, "", name.lower()]
+    cells = {"age": lambda i: 30 + i if i < 59 else "", "state": labels.__getitem__}
+    classes = (name, "one", "two")
+    from_file = looked(tmp_path, cells, choices=Choices(classes=classes)).table
+    from_arrays = user_tables.from_arrays(np.arange(ROWS)[:, None], labels, classes=classes)
+    for table in (from_file, from_arrays):
+        assert np.bincount(table.labels).tolist() == [1, 29, 29]
+
+
+def test_a_word_that_is_read_as_no_label_is_named_on_the_screen_only(tmp_path):
+    found = looked(tmp_path, {"state": lambda i: ["null", "one", "two", "one", "two"][i % 5]})
+    assert "'null' in 'state' is read as no label" in texts(found)
+    assert "null" not in "".join(found.table.notes)

@@ -1,0 +1,89 @@
+"""What is saved about a table depends neither on the order of its rows nor on its titles and footnotes."""
+
+import itertools
+import random
+from dataclasses import astuple
+
+import msgspec
+import pytest
+
+from p2p_labeldp.cli import main
+from p2p_labeldp.data import user_tables
+from p2p_labeldp.data.user_tables import Choices, ready_command
+from p2p_labeldp.data.user_tables.number_formats import signs
+from p2p_labeldp.reports.html import table_page
+
+
+def of(*texts):
+    return lambda i: texts[i % len(texts)]
+
+
+COLUMNS = {
+    "units": lambda i: f"{40 + i % 50} mg",
+    "limits": lambda i: {3: "<0.3", 50: "<0.1", 70: ">90"}.get(i, i / 4),
+    "thousands": lambda i: f"{1 + i % 9}.{100 + i}",
+    "commas": lambda i: f"{i % 9},5",
+    "codes": of("0100", "0200", "0300"),
+    "many codes": lambda i: f"0{100 + i}" if i % 2 else f"1E{i}",
+    "spellings": of("female", "female", "Female", "FEMALE", "male", "male", "Male", "M", "F"),
+    "typing": lambda i: {5: "nrth", 80: "sout"}.get(i, ["north", "south"][i % 2]),
+    "dates": of("2026-01-02", "3.4.2026", "5.6.2026"),
+    "missing code": lambda i: {7: "999", 90: "999.0"}.get(i, 20 + i % 40),
+    "words": lambda i: {9: "refused", 60: "broken"}.get(i, i % 30),
+    "half text": lambda i: f"{i},25" if i < 55 else f"remark {i}",
+    "zeros": lambda i: "-0" if i < 50 else 0 if i < 110 else 1,
+}
+
+
+def lines_of(columns):
+    rows = [
+        [*(str(COLUMNS[name](i)) for name in columns), str(i * 7 % 41), "ill" if i < 47 else "well"] for i in range(120)
+    ]
+    return [";".join(row) for row in ([*columns, "age", "state"], *rows)]
+
+
+def saved(path, lines):
+    """Returns all that the page of ``look``, its command and a run of that command keep of a table."""
+    path.write_text("\n".join(lines) + "\n", encoding="utf-8")
+    first = user_tables.look(path, label="state")
+    shown, choices = ready_command.previewed(first, Choices())
+    table = first.again(choices).table
+    return table.notes, msgspec.json.encode(table.reading), choices, table_page.render("t.csv", shown, "", "")
+
+
+@pytest.mark.parametrize(
+    "columns", [*([name] for name in COLUMNS), ["thousands", "half text"], list(COLUMNS)], ids="+".join
+)
+def test_any_order_of_the_rows_is_saved_alike(tmp_path, columns):
+    header, *rows = lines_of(columns)
+    orders = [rows[::-1], *(random.Random(seed).sample(rows, len(rows)) for seed in range(4))]
+    expected = saved(tmp_path / "t.csv", [header, *rows])
+    assert list(expected[0]) == sorted(expected[0])
+    for order in orders:
+        assert saved(tmp_path / "t.csv", [header, *order]) == expected
+
+
+@pytest.mark.parametrize("line", ["units;age;state", "the well ones;;", "Subtotal;47;", "NA;NA;NA"])
+def test_the_place_of_a_line_between_the_classes_is_not_saved(tmp_path, line):
+    lines = lines_of(["units"])
+    assert saved(tmp_path / "t.csv", [*lines[:48], line, *lines[48:]]) == saved(tmp_path / "t.csv", [*lines, line])
+
+
+def test_the_evidence_for_a_decimal_sign_is_the_same_in_any_order():
+    texts = ["1,5", "1,200.50", "1,005 kg", "2.5", "4.100", "1.234.567", "", "900", "4100"]
+    for some in itertools.combinations(texts, 3):
+        assert len({tuple(map(bool, astuple(signs(order)))) for order in itertools.permutations(some)}) == 1
+
+
+def test_titles_footnotes_and_examples_are_on_the_screen_and_in_no_file(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    header, *rows = lines_of(["units"])
+    lines = ["the first 47 are ill", header, "dose at entry;years of life;", *rows, "row 17 changed to ill"]
+    (tmp_path / "t.csv").write_text("\n".join(lines) + "\n")
+    assert main(["run", "t.csv", "--label", "state", "--engine", "population", "--out", "out"]) == 0
+    screen = capsys.readouterr().err
+    assert main(["report", "out"]) == 0
+    assert main(["look", "t.csv", "--label", "state", "--page", "out/look.html"]) == 0
+    files = b"".join(file.read_bytes() for file in (tmp_path / "out").iterdir())
+    for text in ("the first 47", "dose at entry", "row 17 changed", "40 mg", "line 124"):
+        assert (text in screen, text.encode() in files) == (True, False)
