@@ -130,6 +130,28 @@ class Committed(Event, frozen=True, tag=True):
     size: int
 
 
+class Guaranteed(Event, frozen=True, tag=True):
+    """Guarantee of the roster that a deployed peer accepts, as the peer has checked it. Local runs have no such event.
+
+    ``epsilon`` is None if the manifest fixes the flip probability instead. ``flip_probability`` is None in a masked
+    sum. ``colluders`` is the number of malicious members for which ``epsilon`` still holds. ``releases`` and the totals
+    cover all releases of the label, this one included.
+    """
+
+    size: int
+    holding_minimum: int
+    num_classes: int
+    flip_probability: float | None
+    epsilon: float | None
+    delta: float
+    local_epsilon: float
+    colluders: int
+    open_to_all: bool
+    releases: int
+    total_epsilon: float
+    total_local_epsilon: float
+
+
 class Flipped(Event, frozen=True, tag=True):
     """The peer flipped its label. This happens once, and the label is then spent. The peer saves this event and never
     exports it.
@@ -280,6 +302,7 @@ AnyFact: TypeAlias = (
     | Signed
     | Listed
     | Committed
+    | Guaranteed
     | Flipped
     | Asked
     | Answered

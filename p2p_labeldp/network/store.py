@@ -7,9 +7,10 @@ Each event is on disk before the call that stores it returns (WAL, ``synchronous
 depends on it is sent. The transaction that records a release also checks it against all earlier ones. A running party
 keeps its file locked, so a second instance with the same file does not start.
 
-At the end of its round a peer erases its log except for the outcome and the receipt. A learner erases the round's key.
-Erased data is overwritten in the file (``secure_delete``). For a run of private updates, a learner's log holds the last
-checkpoint, and a peer's ledger holds the epsilon of every round and the last sealed contribution.
+At the end of its round a peer erases its log, with the secret of its masks, except for the outcome and the receipt. A
+learner erases the round's key. Erased data is overwritten in the file (``secure_delete``). For a run of private
+updates, a learner's log holds the last checkpoint, and a peer's ledger holds the epsilon of every round and the last
+sealed contribution.
 
 **A key without its state.** Before its first round a peer writes ``KEY.used`` next to its key file, with its id and the
 random id of its state file. Later starts need the same state file, unless the user declares it lost. This detects a
@@ -84,6 +85,9 @@ CREATE TABLE sums (
     PRIMARY KEY (label_id, round_id, roster)
 ) WITHOUT ROWID;
 """,
+    """
+ALTER TABLE sums ADD COLUMN local_epsilon REAL;
+""",
 )
 SCHEMA_VERSION = len(_MIGRATIONS)
 """Script n upgrades version n - 1 to version n. An older file is upgraded in one transaction when it is opened. A newer
@@ -104,7 +108,7 @@ class Store:
         path: The file, which is created if it is missing.
         peer_id: Id of its peer or learner, hex.
         another_roster: Whether the same flipped label may be released again in another roster.
-        label_budget: Largest total epsilon of a label that is in a masked sum. None allows one release only.
+        label_budget: Largest total epsilon of a label; see ``Ledger``.
 
     Raises:
         ConfigurationError: The file is in use, belongs to another party or program, or has a newer version.
@@ -185,17 +189,11 @@ class Store:
 
     def ledger(self) -> Ledger:
         """All releases of labels so far."""
-        releases: list[Flipped | Summed] = [*self._entries(Flipped), *self._entries(Summed)]
-        return Ledger(releases, another_roster=self._another_roster, budget=self._label_budget)
+        return Ledger(_releases(self._db), another_roster=self._another_roster, budget=self._label_budget)
 
     def contributions(self) -> list[ContributedAs]:
         """All contributions to private updates so far: the entries of an ``UpdateLedger``."""
-        return self._entries(ContributedAs)
-
-    def _entries(self, kind: type[Entry]) -> list[Entry]:
-        names = kind.__struct_fields__
-        rows = self._db.execute(f"SELECT {', '.join(names)} FROM {_LEDGERS[kind]} ORDER BY at").fetchall()  # noqa: S608  constants
-        return [kind(**dict(zip(names, row, strict=True))) for row in rows]
+        return _entries(self._db, ContributedAs)
 
     def _insert(self, entry: Event) -> None:
         row = msgspec.structs.asdict(entry) | {"peer": str(entry.peer)}
@@ -258,9 +256,15 @@ class Store:
             case EndedIn() | Abandoned():
                 if self._joined() != event.round_id:
                     return  # the peer never joined this round, so it has released nothing and can try again
-                self._erase("WHERE kind != 'JoinedAs'")
+                rows = self._db.execute("SELECT fact FROM log WHERE kind = 'JoinedAs' ORDER BY n").fetchall()
+                self._erase("")  # overwrites whole pages; a page that stays in use can keep old copies of moved rows
+                for joined in stored_events.after_round(stored_events.decode(row[0]) for row in rows):
+                    self._log(joined)
             case Closed():
                 self._erase("WHERE kind IN ('OpenedWith', 'Heard', 'Replied', 'StepEnded')")
+        self._log(event)
+
+    def _log(self, event: Event) -> None:
         self._db.execute(
             "INSERT INTO log (kind, fact) VALUES (?, ?)", (type(event).__name__, stored_events.encode(event))
         )
@@ -288,6 +292,17 @@ class Store:
         self._db.close()
 
 
+def _entries(db: sqlite3.Connection, kind: type[Entry]) -> list[Entry]:
+    """Reads a ledger. An older file that is not upgraded can lack the table, or columns that have a default."""
+    names = [name for [name] in db.execute("SELECT name FROM pragma_table_info(?)", (_LEDGERS[kind],))]
+    rows = db.execute(f"SELECT * FROM {_LEDGERS[kind]} ORDER BY at") if names else ()  # noqa: S608  constants
+    return [kind(**dict(zip(names, row, strict=True))) for row in rows]
+
+
+def _releases(db: sqlite3.Connection) -> list[Flipped | Summed]:
+    return [*_entries(db, Flipped), *_entries(db, Summed)]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class KeptReceipt:
     """Receipt for a peer's report in its last round.
@@ -298,6 +313,8 @@ class KeptReceipt:
         receipt: The receipt as the learner signed it.
         flips: Flip probabilities with which the label was released in that round, by roster (hex).
         sums: Epsilons of the masked sums that included the label in that round, by roster (hex).
+        label_id: Name of that label.
+        ledger: All releases in the state file, also those of other rounds.
     """
 
     peer_id: str
@@ -305,6 +322,8 @@ class KeptReceipt:
     receipt: bytes
     flips: dict[str, float]
     sums: dict[str, float] = dataclasses.field(default_factory=dict)
+    label_id: str = ""
+    ledger: Ledger = dataclasses.field(default_factory=Ledger, compare=False)
 
 
 def read_receipt(path: Path) -> KeptReceipt:
@@ -326,17 +345,22 @@ def read_receipt(path: Path) -> KeptReceipt:
             if isinstance(ended, EndedIn):
                 why = f"the peer's last round ended as {ended.outcome.value!r}"
             raise ConfigurationError(f"{str(path)!r} contains no receipt: {why}", field=field)
-        round_id = ended.round_id.hex()
-        flips = db.execute("SELECT roster, flip_probability FROM releases WHERE round_id = ?", (round_id,)).fetchall()
-        sums = []
-        if not flips:  # files of version 0.1 have no table of sums
-            sums = db.execute("SELECT roster, epsilon FROM sums WHERE round_id = ?", (round_id,)).fetchall()
-    except (sqlite3.Error, msgspec.DecodeError, ValueError) as exc:  # a path with a null character is a ValueError
+        releases = _releases(db)
+    except (sqlite3.Error, ValueError, TypeError) as exc:  # a null character in the path; an unknown event or column
         raise ConfigurationError(f"{str(path)!r} is not a state file: {exc}", field=field) from exc
     finally:
         if db is not None:
             db.close()
-    return KeptReceipt(peer_id=peer_id, round_id=round_id, receipt=ended.receipt, flips=dict(flips), sums=dict(sums))
+    last = [release for release in releases if release.round_id == ended.round_id.hex()]
+    return KeptReceipt(
+        peer_id=peer_id,
+        round_id=ended.round_id.hex(),
+        receipt=ended.receipt,
+        flips={release.roster: release.flip_probability for release in last if isinstance(release, Flipped)},
+        sums={release.roster: release.epsilon for release in last if isinstance(release, Summed)},
+        label_id=last[-1].label_id if last else "",
+        ledger=Ledger(releases),
+    )
 
 
 def open_beside(
@@ -358,7 +382,7 @@ def open_beside(
         used: File that records which state file belongs to the key. Default: ``KEY.used``.
         new_state: Accept another or a new state file, because the key's own is lost.
         another_roster: Whether the same flipped label may be released again in another roster.
-        label_budget: Largest total epsilon of a label that is in a masked sum. None allows one release only.
+        label_budget: Largest total epsilon of a label; see ``Ledger``.
 
     Raises:
         ConfigurationError: The key was used with another state file.

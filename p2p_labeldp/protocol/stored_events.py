@@ -10,6 +10,7 @@ Class names and fields are stored in users' files. Do not rename them.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import TypeAlias, get_args
 
 import msgspec
@@ -38,7 +39,8 @@ class JoinedAs(Joined, frozen=True, kw_only=True, tag=True):
 
     After a restart, the peer signs the same record, or one with a higher sequence number.
 
-    ``over_by`` is the time at which the round is over in any case, Unix seconds.
+    ``over_by`` is the time at which the round is over in any case, Unix seconds. ``round_secret`` is the secret of the
+    peer's masks and noise in a masked sum. It is erased when the round ends.
     """
 
     round_id: bytes
@@ -47,6 +49,7 @@ class JoinedAs(Joined, frozen=True, kw_only=True, tag=True):
     port: int
     sequence: int
     over_by: float
+    round_secret: bytes = b""
 
 
 class GatheredThese(Gathered, frozen=True, kw_only=True, tag=True):
@@ -167,7 +170,10 @@ class Closed(Event, frozen=True, kw_only=True, tag=True):
 
 
 class Summed(Event, frozen=True, kw_only=True, tag=True):
-    """Entry of a peer's ledger: the label was released in a masked sum with this epsilon. Ids and digests are hex."""
+    """Entry of a peer's ledger: the label was released in a masked sum with this epsilon. Ids and digests are hex.
+
+    ``local_epsilon`` is None in entries of version 0.1.0.
+    """
 
     label_id: str
     round_id: str
@@ -175,6 +181,7 @@ class Summed(Event, frozen=True, kw_only=True, tag=True):
     epsilon: float
     label_space: str
     num_classes: int
+    local_epsilon: float | None = None
 
 
 class TookList(Event, frozen=True, kw_only=True, tag=True):
@@ -302,6 +309,11 @@ def exported(fact: Event) -> Event | None:
     if plain is None:
         return fact
     return plain(**{name: getattr(fact, name) for name in plain.__struct_fields__})
+
+
+def after_round(log: Iterable[Event]) -> list[JoinedAs]:
+    """Returns the events that stay in a peer's log when its round ends."""
+    return [msgspec.structs.replace(event, round_secret=b"") for event in log if isinstance(event, JoinedAs)]
 
 
 def encode(fact: Event) -> bytes:

@@ -27,7 +27,8 @@ SHARES, a peer has as many words as it needs, rounded up to a multiple of four.
 A local run without a seed takes all random choices from the operating system and cannot be repeated.
 
 Deployed peers use HMAC-SHA256 with a secret from the operating system. The same purpose gives the same value, so a
-second instance of a peer, or a peer that lost its state, repeats its random choices instead of making new ones.
+second instance of a peer, or a peer that lost its state, repeats its random choices instead of making new ones. The
+masks and the noise of a masked sum also need a secret of that round, which the peer erases afterwards.
 """
 
 from __future__ import annotations
@@ -356,6 +357,19 @@ class _KeyedShareWords(ShareWords):
 
     def _secret(self, count: int) -> npt.NDArray[np.uint64]:
         return keyed_stream.random_words(self._generator, count)
+
+
+def new_round_secret(choices: Randomness) -> bytes:
+    """Returns a secret for one masked sum. It is empty in a seeded run, where the seed decides everything."""
+    return b"" if isinstance(choices, Replay) else os.urandom(32)
+
+
+def within_round(choices: Randomness, round_secret: bytes) -> Randomness:
+    """Returns random choices that can be repeated only with both ``choices`` and ``round_secret``.
+
+    With an empty secret, these are ``choices`` themselves: in a seeded run, and in a round that version 0.1.0 began.
+    """
+    return Secret(Secret(choices.identity())._mac("round", round_secret)) if round_secret else choices
 
 
 def own_share_words(choices: Randomness, *, label_id: str, round_id: bytes, roster: bytes) -> ShareWords:

@@ -53,7 +53,7 @@ class MemoryStore:
             case EndedIn() | Abandoned():
                 if self._joined() != fact.round_id:
                     return
-                self._log = [event for event in self._log if isinstance(event, JoinedAs)]
+                self._log = [*stored_events.after_round(self._log)]
             case Closed():
                 self._log = [
                     event for event in self._log if not isinstance(event, OpenedWith | Heard | Replied | StepEnded)

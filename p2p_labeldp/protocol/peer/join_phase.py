@@ -13,11 +13,13 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError, ProtocolError
-from p2p_labeldp.events import Met, Outcome, Reason, Rejected
+from p2p_labeldp.events import Guaranteed, Met, Outcome, Reason, Rejected
+from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
+from p2p_labeldp.protocol.peer.label_ledger import Spent
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import GatheredThese
@@ -164,19 +166,51 @@ class JoinPhase:
         """Checks the roster against the peer's privacy limits and the earlier releases of its label."""
         peer, terms = self._peer, pending.roster
         label_id, place = peer.example.label_id, peer.place_of(pending)
+        flip, classes = terms.flip_probability, len(peer.opened.label_space)
         about = peer.policy.against_roster(
             size=len(pending.members),
             holding_minimum=terms.holding_minimum,
-            flip_probability=terms.flip_probability,
-            num_classes=len(peer.opened.label_space),
+            flip_probability=flip,
+            num_classes=classes,
             again=peer.ledger.elsewhere(label_id, **place),
         )
         if about is not None:
             peer.refuse(Reason.POLICY, about, now)
             return
-        about = peer.ledger.against_roster(label_id, flip_probability=terms.flip_probability, **place)
+        about = peer.ledger.against_roster(label_id, flip_probability=flip, num_classes=classes, **place)
         if about is not None:
             peer.refuse(Reason.LABEL_SPENT, about, now)
             return
+        unrecorded = None if peer.ledger.holds(label_id, **place) else flip
+        spent = peer.ledger.spent(label_id, num_classes=classes, flip_probability=unrecorded)
+        self._accept_within_total(pending, spent, now, local_epsilon=randomized_response.local_epsilon(flip, classes))
+
+    def _accept_within_total(
+        self, pending: OpenedRoster, spent: Spent, now: float, *, local_epsilon: float, colluders: int = 0
+    ) -> None:
+        """Accepts the roster, unless ``spent``, its release together with all earlier ones, exceeds a limit."""
+        peer, terms = self._peer, pending.roster
+        if spent.releases > 1 and (about := peer.policy.against_all_releases(spent.local_epsilon)) is not None:
+            peer.refuse(Reason.POLICY, about, now)
+            return
         peer.clear_alarm(dissemination.ALARM)
         self._accepted(pending, now)
+        if not peer.study:
+            peer.observe(
+                Guaranteed(
+                    peer=peer.name,
+                    at=now,
+                    size=len(pending.members),
+                    holding_minimum=terms.holding_minimum,
+                    num_classes=len(peer.opened.label_space),
+                    flip_probability=None if terms.is_for_sum else terms.flip_probability,
+                    epsilon=peer.opened.manifest.target_epsilon,
+                    delta=terms.delta,
+                    local_epsilon=local_epsilon,
+                    colluders=colluders,
+                    open_to_all=peer.opened.manifest.enrolment_key is None,
+                    releases=spent.releases,
+                    total_epsilon=spent.epsilon,
+                    total_local_epsilon=spent.local_epsilon,
+                )
+            )

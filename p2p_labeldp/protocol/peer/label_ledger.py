@@ -15,17 +15,36 @@ together.
 
 A masked sum spends a label too (``Summed``). A sum and any other release of the same label exclude each other, unless
 the peer has a budget for all of them together. A sum counts with its epsilon, a flipped label with its local epsilon.
+A budget applies to the first release too, so the order of the releases does not matter.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 from decimal import Decimal
 
+from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.errors import LabelAlreadyReleased
 from p2p_labeldp.events import Flipped
+from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group, MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.stored_events import Summed
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Spent:
+    """Guarantee of several releases of one label together, at delta 0.
+
+    Args:
+        releases: Number of rosters in which the label was released.
+        epsilon: Total against the learners of these rounds, with the members that each masked sum tolerates.
+        local_epsilon: Total against every adversary.
+    """
+
+    releases: int
+    epsilon: float
+    local_epsilon: float
 
 
 class Ledger:
@@ -34,7 +53,7 @@ class Ledger:
     Args:
         releases: Releases before the last restart.
         another_roster: Whether the same flipped value may be released again in another roster.
-        budget: Largest total epsilon of a label that is in a masked sum. None: one release only.
+        budget: Largest total epsilon of a label. None: a label that is in a masked sum has no other release.
     """
 
     def __init__(
@@ -62,8 +81,13 @@ class Ledger:
             return None
         return f"label spent: {label_id[:64]!r} was released in another round"
 
-    def against_roster(self, label_id: str, *, round_id: bytes, roster: bytes, flip_probability: float) -> str | None:
-        """Returns why the label cannot be released in this roster, or None if it can."""
+    def against_roster(
+        self, label_id: str, *, round_id: bytes, roster: bytes, flip_probability: float, num_classes: int | None = None
+    ) -> str | None:
+        """Returns why the label cannot be released in this roster, or None if it can.
+
+        The budget needs the number of classes. Without ``num_classes``, only a first flip after a sum is checked.
+        """
         place = (round_id.hex(), roster.hex())
         for earlier in self._of(label_id):
             if earlier.flip_probability != flip_probability:
@@ -73,22 +97,43 @@ class Ledger:
                 )
             if (earlier.round_id, earlier.roster) != place and not self._another_roster:
                 return f"label spent: {label_id[:64]!r} was released in another roster"
-        if (sums := self._sums(label_id)) and not self._of(label_id):
-            classes = sums[0].num_classes
-            return self._against_budget(label_id, local_epsilon(flip_probability, classes), classes)
-        return None
+        sums, flips = self._sums(label_id), self._of(label_id)
+        if sums and not flips:
+            num_classes = sums[0].num_classes
+        elif num_classes is None or self._budget is None:
+            return None
+        more = 0.0 if flips else local_epsilon(flip_probability, num_classes)
+        return self._against_budget(label_id, more, num_classes)
 
     def against_sum(
         self, label_id: str, *, round_id: bytes, epsilon: float, label_space: str, num_classes: int
     ) -> str | None:
         """Returns why the label cannot be released in a new masked sum, or None if it can.
 
-        A peer never joins the same round of sums again, with any label or budget. It would repeat its masks and noise,
-        and could confirm a second list of summed members, which could let the learner unmask its vector.
+        A peer never joins the same round of sums again, with any label or budget. It could confirm a second list of
+        summed members, which could let the learner unmask a vector.
         """
         if any(old.round_id == round_id.hex() for label in self._releases for old in self._sums(label)):
             return "label spent: this peer was in a masked sum of the same round"
         return self._against_label_space(label_id, label_space) or self._against_budget(label_id, epsilon, num_classes)
+
+    def spent(self, label_id: str, *, num_classes: int, flip_probability: float | None = None) -> Spent:
+        """Returns the guarantee of all releases of the label together.
+
+        Args:
+            label_id: Identifies the label.
+            num_classes: Number of its classes.
+            flip_probability: Adds a release of the flipped label that is not recorded yet.
+        """
+        sums, flips = self._sums(label_id), [release.flip_probability for release in self._of(label_id)]
+        if flip_probability is not None:
+            flips.append(flip_probability)
+        flipped = [local_epsilon(flip, num_classes) for flip in flips[:1]]  # all rosters get the same flipped label
+        return Spent(
+            releases=len(sums) + len(flips),
+            epsilon=total(*flipped, *(release.epsilon for release in sums)),
+            local_epsilon=total(*flipped, *map(_local_epsilon_of, sums)),
+        )
 
     def holds(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in this roster."""
@@ -119,7 +164,7 @@ class Ledger:
             return self._enter_sum(release)
         at = {"round_id": bytes.fromhex(release.round_id), "roster": bytes.fromhex(release.roster)}
         why = self._against_label_space(release.label_id, release.label_space) or self.against_roster(
-            release.label_id, flip_probability=release.flip_probability, **at
+            release.label_id, flip_probability=release.flip_probability, num_classes=None, **at
         )
         if why is not None:
             raise LabelAlreadyReleased(why)
@@ -146,14 +191,12 @@ class Ledger:
         return True
 
     def _against_budget(self, label_id: str, epsilon: float, num_classes: int) -> str | None:
-        spent = [release.epsilon for release in self._sums(label_id)]
-        spent += [local_epsilon(flip.flip_probability, num_classes) for flip in self._of(label_id)[:1]]  # one flip ever
+        spent = self.spent(label_id, num_classes=num_classes)
         if self._budget is None:
-            return f"label spent: {label_id[:64]!r} was released in another round" if spent else None
-        total = sum(Decimal(str(part)) for part in (*spent, epsilon))  # in decimal, so that 0.1 + 0.2 fits into 0.3
-        if total <= Decimal(str(self._budget)):
+            return f"label spent: {label_id[:64]!r} was released in another round" if spent.releases else None
+        if (in_all := total(spent.epsilon, epsilon)) <= self._budget:
             return None
-        return f"label budget: {label_id[:64]!r} would have epsilon {float(total):.6g} in all, above {self._budget:g}"
+        return f"label budget: {label_id[:64]!r} would have epsilon {in_all:.6g} in all, above {self._budget:g}"
 
     def _against_label_space(self, label_id: str, label_space: str) -> str | None:
         if all(release.label_space == label_space for release in self._releases.get(label_id, [])):
@@ -165,3 +208,16 @@ class Ledger:
 
     def _sums(self, label_id: str) -> list[Summed]:
         return [release for release in self._releases.get(label_id, []) if isinstance(release, Summed)]
+
+
+def total(*epsilons: float) -> float:
+    """Adds epsilons as the decimal numbers that they print as, so that 0.1 and 0.2 fit into a limit of 0.3."""
+    return float(sum(Decimal(str(epsilon)) for epsilon in epsilons))
+
+
+def _local_epsilon_of(release: Summed) -> float:
+    """Returns the local epsilon of a sum. If it is not recorded, returns the largest that any group could have had."""
+    if release.local_epsilon is not None:
+        return release.local_epsilon
+    mechanism = MaskedCounts.calibrated(num_classes=release.num_classes, epsilon=release.epsilon)
+    return masked_sums.local_epsilon(mechanism, Group(MAX_GROUP, tolerated_loss=0.0, colluding_share=0.0))

@@ -33,7 +33,8 @@ class Policy:
 
     Args:
         epsilon: Largest epsilon against the learner alone, at the roster's delta.
-        local_epsilon: Largest epsilon against an adversary that knows which flipped label is the peer's.
+        local_epsilon: Largest epsilon against an adversary that knows which flipped label is the peer's. It is a limit
+            for all releases of the label together; the other epsilons are limits for one round.
         colluders: t, the number of members assumed to collude with the learner. Needs ``colluder_epsilon``.
         colluder_epsilon: Largest epsilon against the learner with these members, at the roster's delta.
         minimum_size: Smallest accepted cluster. The manifest's own minimum must not be lower.
@@ -113,6 +114,12 @@ class Policy:
                 bounds both releases together, and every limit is compared with it.
         """
         return _against_roster(self, size, holding_minimum, flip_probability, num_classes, again)
+
+    def against_all_releases(self, local_epsilon: float) -> str | None:
+        """Returns why the peer refuses a release that would bring its label's total to ``local_epsilon``, or None."""
+        if self.local_epsilon is None or local_epsilon <= self.local_epsilon:
+            return None
+        return f"policy: local epsilon {local_epsilon:.6g} for all releases of the label, above {self.local_epsilon:g}"
 
     def against_sum(self, mechanism: MaskedCounts, group: Group) -> str | None:
         """Returns why the peer does not take part in a masked sum, or None if it does.

@@ -5,13 +5,20 @@ until the learner sends a receipt or says that there is no sum. No guarantee dep
 
 The label is spent before the masked vector is sent. Accepted lists and the sealed vector are stored first, so that a
 restarted peer repeats them and accepts no others.
+
+The channel key, the masks and the share of the noise derive from the peer's key together with a secret of the round.
+The peer stores that secret before it sends its record, and erases it with its outcome. So a learner that gets the key
+later cannot unmask the vector.
 """
 
 from __future__ import annotations
 
+import msgspec
+
 from p2p_labeldp import randomness
+from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, ProtocolError
-from p2p_labeldp.events import Outcome, Reason, Rejected
+from p2p_labeldp.events import Event, Outcome, Reason, Rejected
 from p2p_labeldp.protocol import report, roster, wire
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.messages import (
@@ -31,11 +38,12 @@ from p2p_labeldp.protocol.messages import (
     Summands,
 )
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
+from p2p_labeldp.protocol.peer.label_ledger import Spent, total
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.state import PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster
-from p2p_labeldp.protocol.stored_events import CommittedTo, ReportedAs, Summed, TookList
+from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, ReportedAs, Summed, TookList
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 
@@ -61,8 +69,15 @@ class JoiningGroup(JoinPhase):
         elif about := peer.policy.against_sum(counts.mechanism_of(peer.opened), terms.group):
             peer.refuse(Reason.POLICY, about, now)
         else:
-            peer.clear_alarm(dissemination.ALARM)
-            self._accepted(pending, now)
+            assert peer.opened.manifest.target_epsilon is not None
+            local = masked_sums.local_epsilon(counts.mechanism_of(peer.opened), terms.group)
+            before = peer.ledger.spent(peer.example.label_id, num_classes=len(peer.opened.label_space))
+            spent = Spent(
+                releases=before.releases + 1,
+                epsilon=total(before.epsilon, peer.opened.manifest.target_epsilon),
+                local_epsilon=total(before.local_epsilon, local),
+            )
+            self._accept_within_total(pending, spent, now, local_epsilon=local, colluders=terms.group.colluders)
 
 
 class SummingPeer(Peer):
@@ -71,6 +86,13 @@ class SummingPeer(Peer):
     JOINING = JoiningGroup
     _member: Member | None = None
     _report: Report | None = None
+    _round_secret: bytes
+
+    def persist(self, fact: Event) -> None:
+        """Stores an event. The secret of the round is stored with the record, whose channel key derives from it."""
+        if isinstance(fact, JoinedAs):
+            fact = msgspec.structs.replace(fact, round_secret=self._round_secret)
+        super().persist(fact)
 
     def spent_elsewhere(self) -> str | None:
         """Returns why the label cannot be summed in this round, or None if it can."""
@@ -114,6 +136,7 @@ class SummingPeer(Peer):
         """Ends the round for this peer, and forgets shares and masks."""
         super().end(outcome, reason, now, receipt=receipt)
         self._member = self._report = None
+        self._round_secret = b""
 
     def _reply(self, member: Member, message: Request, now: float) -> Message:
         match message:
@@ -139,6 +162,7 @@ class SummingPeer(Peer):
     def _release(self, member: Member, now: float) -> Report:
         """Spends the label, and returns it with this peer's share of the noise, masked and sealed."""
         terms, example, opened = member.terms, self.example, self.opened
+        mechanism = counts.mechanism_of(opened)
         assert opened.manifest.target_epsilon is not None
         release = Summed(
             peer=self.name,
@@ -149,13 +173,14 @@ class SummingPeer(Peer):
             epsilon=opened.manifest.target_epsilon,
             label_space=opened.label_space.digest,
             num_classes=len(opened.label_space),
+            local_epsilon=masked_sums.local_epsilon(mechanism, terms.group),
         )
         if self.ledger.enter(release):
             self.persist(release)
         words = randomness.own_share_words(
-            self.randomness, label_id=example.label_id, round_id=terms.round_id, roster=terms.roster
+            self._choices(), label_id=example.label_id, round_id=terms.round_id, roster=terms.roster
         )
-        values = counts.mechanism_of(opened).vector(
+        values = mechanism.vector(
             example.label,
             row=counts.row_of(opened, example.features),
             length=terms.length,
@@ -169,7 +194,15 @@ class SummingPeer(Peer):
     # -- in place of the exchange of labels ------------------------------------------------------------------------
 
     def _record_key(self) -> bytes:
-        return channel_key(self.randomness.identity(), self.opened.round_id).public
+        """Draws or restores the secret of the round, and returns the public channel key."""
+        if self._past is not None and self._past.joined.round_id == self.opened.round_id:
+            self._round_secret = self._past.joined.round_secret
+        else:
+            self._round_secret = randomness.new_round_secret(self.randomness)
+        return channel_key(self._choices().identity(), self.opened.round_id).public
+
+    def _choices(self) -> randomness.Randomness:
+        return randomness.within_round(self.randomness, self._round_secret)
 
     def _start_timers(self, now: float) -> None:
         super()._start_timers(now)
@@ -184,7 +217,7 @@ class SummingPeer(Peer):
         """Does nothing, because the learner starts each step of a masked sum."""
 
     def _take_part(self, accepted: OpenedRoster, since: float) -> None:
-        secret, records = self.randomness.identity(), map(self.directory.find, accepted.members)
+        secret, records = self._choices().identity(), map(self.directory.find, accepted.members)
         others = [b"" if entry is None else entry.content.sealing_key for entry in records]
         self._member = Member(
             counts.terms_of(self.opened, roster=accepted.digest, members=accepted.members),

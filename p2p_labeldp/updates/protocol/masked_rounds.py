@@ -39,7 +39,8 @@ class MaskedContributor(StateMachine):
         run: Parameters that all rounds' masked sums share. Its ``round_id`` holds the id of the run.
         rounds: Number of rounds that the guarantee is for.
         keys: The peer's keys.
-        secret: Secret from which the peer's masks derive.
+        secret: Secret from which the peer's masks derive. It unmasks every update of the run, so it must not outlive
+            the run or derive from a key that does.
         others: Each member's public key for encrypted messages between peers.
         values: Gets a round's number and model, and returns the peer's noisy update as integers.
     """

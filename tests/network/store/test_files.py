@@ -74,7 +74,7 @@ def other_peer(path):
     [
         (garbage, "is not a state file"),
         (other_program, "is a database of another program; choose another file"),
-        (newer, "has version 99; this program reads versions up to 5"),
+        (newer, "has version 99; this program reads versions up to 6"),
         (other_peer, f"is the state file of peer {OTHER[:16]}"),
         (Path.mkdir, "can't be opened"),
     ],
