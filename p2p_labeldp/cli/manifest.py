@@ -20,6 +20,7 @@ from p2p_labeldp.cli.options.policy import (
     MaxLocalEpsilon,
     MinimumSize,
     policy_of,
+    warn_without_limit,
 )
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output.answers import printable
@@ -187,6 +188,7 @@ def check(
         reasons = [f"policy: manifest: {cause(exc)}"]
     else:
         reasons = _reasons(opened, policy, size or [])
+        warn_without_limit(policy)
     if as_json:
         typer.echo(json.dumps({"takes_part": not reasons, "reasons": reasons}))
     else:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -19,6 +18,7 @@ from p2p_labeldp.cli.options.policy import (
     MaxLocalEpsilon,
     MinimumSize,
     policy_of,
+    warn_without_limit,
 )
 from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
@@ -34,10 +34,11 @@ if TYPE_CHECKING:
 HELP = """Take part in one round.
 
 EXAMPLE is a JSON file: {"features": [17.99, 10.38, ...], "label": "malignant"}. The label leaves this process only
-flipped, or with noise and under masks, and always encrypted for the learner.
+encrypted for the learner. The learner sets the probability of a flip, or the amount of noise, and can set it to none.
 
-The --max-... options are this peer's own limits. The peer computes the guarantee of the round itself and takes no part
-if a limit is exceeded.
+So give a limit, such as --max-epsilon 1. The peer computes the guarantee of the round itself and takes no part if a
+limit is exceeded. Without a limit it warns, and accepts even a round that reveals its true label. When it accepts a
+roster, it prints each epsilon and whom it holds against.
 
 The state file records that the label was released: each label is released only once, to whatever learner. The state
 file belongs to the key, and this command does not start with a key whose state file is missing. It also holds the
@@ -50,7 +51,8 @@ Example:
     p2p-labeldp peer alice.json --key alice.key --classes malignant,benign \\
         --listen 127.0.0.1:7801 --learner ID@127.0.0.1:7800 --max-epsilon 1
     p2p-labeldp peer bob.json --key bob.key --classes malignant,benign \\
-        --listen 127.0.0.1:7802 --learner ID@127.0.0.1:7800 --contact ALICES_ID@127.0.0.1:7801
+        --listen 127.0.0.1:7802 --learner ID@127.0.0.1:7800 --max-epsilon 1 \\
+        --contact ALICES_ID@127.0.0.1:7801
 """
 
 
@@ -111,12 +113,13 @@ def command(
     tls_key: TlsKey = None,
     tls_authority: TlsAuthority = None,
     log_json: LogJson = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress; warnings stay.")] = False,
     label_budget: Annotated[
         float | None,
         typer.Option(
             metavar="E",
-            help="Allow masked sums in addition to other releases of the label, up to this total epsilon.",
+            help="Largest total epsilon of the label, where a flip counts with its local epsilon. Allows masked sums"
+            " in addition to other releases.",
         ),
     ] = None,
     exit_status: Annotated[
@@ -130,6 +133,7 @@ def command(
     from p2p_labeldp.cli.enrol import read_enrolment
     from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.cli.output import peer_ending
+    from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.errors import check_number
     from p2p_labeldp.network import store
@@ -189,7 +193,12 @@ def command(
         lines.attach()
     elif not quiet:
         typer.echo(f"this peer is {keys.peer_id.hex()}@{listen}", err=True)
-    on_event = lines.hear if log_json else None if quiet else _say
+    warn_without_limit(policy, budget=label_budget, log_json=log_json)
+    on_event = None
+    if log_json:
+        on_event = Announcer(lines.say, lines.hear)
+    elif not quiet:
+        on_event = Announcer(lambda line: typer.echo(f"{'':10}{line}", err=True), _say)
     ends: list[Ended] = []
 
     def outcome(ended: Ended) -> None:
@@ -279,7 +288,7 @@ def _say(event: Event) -> None:
             text = f"refused: {event.about}"
         case _:
             return
-    print(f"{event.at:6.1f} s  {text}", file=sys.stderr, flush=True)
+    typer.echo(f"{event.at:6.1f} s  {text}", err=True)
 
 
 def label_space_of(classes: str) -> LabelSpace:

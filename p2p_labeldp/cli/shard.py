@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from p2p_labeldp.cli.options.policy import policy_of, warn_without_limit
 from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.errors import ConfigurationError
@@ -15,12 +16,14 @@ from p2p_labeldp.errors import ConfigurationError
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.shard import Member, Shard
     from p2p_labeldp.network.peer_setup import PeerSetup
+    from p2p_labeldp.protocol.peer.policy import Policy
 
 HELP = """Run several peers of one round in one process.
 
 FILE is a JSON file written by `deploy`. It has learner (ID@HOST:PORT), classes, host, limits (the options of `peer`)
 and peers, each with key, port, example and contacts. It contains secrets, so only its owner should be able to read it.
-Each peer has its own state file in --state.
+Each peer has its own state file in --state. Without a limit on epsilon the learner chooses how much is revealed, and
+this command warns.
 
 All peers share one process. Anyone who can read its memory can read all their labels.
 
@@ -42,11 +45,14 @@ def command(
     tls_key: TlsKey = None,
     tls_authority: TlsAuthority = None,
     log_json: LogJson = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress; warnings stay.")] = False,
 ) -> None:
     """Runs ``p2p-labeldp shard``, which ``HELP`` describes."""
     from functools import partial
 
+    from msgspec.structs import asdict
+
+    from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.peer import take_part, tell_outcome
     from p2p_labeldp.deployment.shard import read
     from p2p_labeldp.engines.processes.parent_death import raise_descriptor_limit
@@ -54,22 +60,26 @@ def command(
     from p2p_labeldp.protocol.address import parse_place
 
     shard = read(file)
+    policy = policy_of(**asdict(shard.limits))
     place = None if operator is None else parse_place(operator, field="--operator")
     tls = tls_of(tls_certificate, tls_key, tls_authority)
     raise_descriptor_limit()
     parties: list[PeerSetup] = []
     try:
         for member in shard.peers:
-            parties.append(_party(shard, member, Path(state), bind=bind_of(bind)))
-        lines = JsonLines()
+            parties.append(_party(shard, member, Path(state), policy=policy, bind=bind_of(bind)))
+        lines, on_event = JsonLines(), None
         if log_json:
             lines.attach()
+            on_event = Announcer(lines.say, lines.hear)
         elif not quiet:
             print(f"{len(parties)} peers at {shard.host}", file=sys.stderr, flush=True)
+            on_event = Announcer(partial(typer.echo, err=True), None)
+        warn_without_limit(policy, option="limits.max_epsilon in FILE (--max-epsilon of `peer`)", log_json=log_json)
         with Stopping() as stopping:
             take_part(
                 parties,
-                tell=lines.hear if log_json else None,
+                tell=on_event,
                 ended=partial(tell_outcome, as_json=as_json),
                 stopping=stopping,
                 operator=place,
@@ -81,13 +91,10 @@ def command(
                 party.store.close()
 
 
-def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> PeerSetup:
+def _party(shard: Shard, member: Member, state: Path, *, policy: Policy, bind: str | None) -> PeerSetup:
     import time
 
-    from msgspec.structs import asdict
-
     from p2p_labeldp.cli.options.peer_address import address_of
-    from p2p_labeldp.cli.options.policy import policy_of
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.data.labels import Example, LabelSpace
     from p2p_labeldp.network import store
@@ -95,7 +102,6 @@ def _party(shard: Shard, member: Member, state: Path, *, bind: str | None) -> Pe
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret
 
-    policy = policy_of(**asdict(shard.limits))
     label_space = LabelSpace(classes=tuple(shard.classes))
     if member.example.label not in label_space.classes:
         raise ConfigurationError(

@@ -1,7 +1,8 @@
-"""Options for a peer's own limits, shared by `peer` and `manifest check`."""
+"""Options for a peer's own limits, shared by `peer` and `manifest check`, and the warning if there are none."""
 
 from __future__ import annotations
 
+import logging
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
@@ -13,14 +14,17 @@ if TYPE_CHECKING:
 
 MaxEpsilon: TypeAlias = Annotated[
     float | None,
-    typer.Option("--max-epsilon", metavar="E", help="Largest epsilon against the learner alone. Default: no limit."),
+    typer.Option(
+        "--max-epsilon", metavar="E", help="Largest epsilon of a round against the learner alone. Default: no limit."
+    ),
 ]
 MaxLocalEpsilon: TypeAlias = Annotated[
     float | None,
     typer.Option(
         "--max-local-epsilon",
         metavar="E",
-        help="Largest epsilon against an adversary that knows which flipped label is this peer's. Default: no limit.",
+        help="Largest epsilon against the learner and all members, for all releases of the label together."
+        " Default: no limit.",
     ),
 ]
 Colluders: TypeAlias = Annotated[
@@ -34,7 +38,7 @@ MaxColluderEpsilon: TypeAlias = Annotated[
     typer.Option(
         "--max-colluder-epsilon",
         metavar="E",
-        help="Largest epsilon against the learner and T colluding members. Default: no limit.",
+        help="Largest epsilon of a round against the learner and T colluding members. Default: no limit.",
     ),
 ]
 MinimumSize: TypeAlias = Annotated[
@@ -49,6 +53,7 @@ EnrolmentKey: TypeAlias = Annotated[
     ),
 ]
 
+_LARGEST_LIMIT = 10.0  # at a larger epsilon, randomized response flips fewer than 1 in 22,000 labels
 _FLAGS = {
     "epsilon": "--max-epsilon",
     "local_epsilon": "--max-local-epsilon",
@@ -85,3 +90,26 @@ def policy_of(
             minimum_size=minimum_size,
             enrolment_key=pinned,
         )
+
+
+def warn_without_limit(
+    policy: Policy, *, budget: float | None = None, option: str = "--max-epsilon", log_json: bool = False
+) -> None:
+    """Warns on stderr unless a limit bounds how much a round reveals. A minimum size or an enrolment does not.
+
+    Args:
+        policy: The peer's limits.
+        budget: Its budget for the label.
+        option: The setting to recommend.
+        log_json: Whether stderr has JSON lines, so that the warning must go through the log.
+    """
+    given = (policy.epsilon, policy.local_epsilon, policy.colluder_epsilon, budget)
+    least = min((limit for limit in given if limit is not None), default=None)
+    if least is not None and least <= _LARGEST_LIMIT:
+        return
+    found = "no limit on epsilon is set" if least is None else f"a limit of epsilon {least:g} protects hardly at all"
+    text = f"{found}, so the learner alone chooses how much is revealed, up to the true label; set {option}, such as 1"
+    if log_json:
+        logging.getLogger(__name__).warning(text)
+    else:
+        typer.echo(f"warning: {text}", err=True)

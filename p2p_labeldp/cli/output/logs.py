@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import logging
-import sys
 import time
 from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
@@ -86,4 +85,4 @@ def fields_of(fact: Event) -> dict[str, Any] | None:
 
 
 def _write(fields: dict[str, Any]) -> None:
-    print(json.dumps({"time": round(time.time(), 3), **fields}), file=sys.stderr, flush=True)
+    typer.echo(json.dumps({"time": round(time.time(), 3), **fields}), err=True)  # one write, as threads share stderr

@@ -1,0 +1,68 @@
+"""Tells the owner of a peer how well its label is protected, and against whom."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterator
+
+import msgspec
+
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.events import Event, Guaranteed
+
+
+class Announcer:
+    """Hears the events of the peers in a process, and says each distinct guarantee once.
+
+    Args:
+        say: Gets each line.
+        forward: Gets every event, unless it is None.
+    """
+
+    def __init__(self, say: Callable[[str], None], forward: Callable[[Event], None] | None) -> None:
+        self._say, self._forward = say, forward
+        self._said: set[Guaranteed] = set()
+
+    def __call__(self, event: Event) -> None:
+        if self._forward is not None:
+            self._forward(event)
+        if not isinstance(event, Guaranteed):
+            return
+        guarantee = msgspec.structs.replace(event, peer="", at=0.0)
+        if guarantee in self._said:
+            return
+        self._said.add(guarantee)
+        if guarantee.epsilon is None:  # the search takes seconds in a large cluster, while members wait for replies
+            threading.Thread(target=self._announce, args=(guarantee,)).start()
+        else:
+            self._announce(guarantee)
+
+    def _announce(self, guarantee: Guaranteed) -> None:
+        for line in _lines(guarantee):
+            self._say(line)
+
+
+def _lines(guarantee: Guaranteed) -> Iterator[str]:
+    epsilon, size, colluders = guarantee.epsilon, guarantee.size, guarantee.colluders
+    if epsilon is None:
+        assert guarantee.flip_probability is not None
+        terms = size, guarantee.holding_minimum, guarantee.flip_probability, guarantee.delta
+        epsilon = planning.roster_epsilon(*terms, num_classes=guarantee.num_classes)
+    stated = f"epsilon {epsilon:.6g} at delta {guarantee.delta:.3g}"
+    local = f"local epsilon {guarantee.local_epsilon:.6g} at delta 0"
+    if colluders:
+        yield f"{stated} against the learner and up to {colluders} of the {size} members, colluding or malicious"
+        yield f"{local} against the learner and more such members, or all"
+    else:
+        yield f"{stated} against the learner alone, with 0 of the {size} members colluding"
+        yield f"{local} against the learner and a malicious member, or all"
+    if guarantee.open_to_all:
+        yield "anyone may join: if the learner runs the other members itself, only the local epsilon holds"
+    else:
+        yield "only enrolled peers may join: the owner of the enrolment key chooses the members"
+    if guarantee.releases > 1:
+        yield (
+            f"all {guarantee.releases} releases of this label together, at delta 0: epsilon"
+            f" {guarantee.total_epsilon:.6g} against the learners alone, local epsilon"
+            f" {guarantee.total_local_epsilon:.6g} against everyone"
+        )

@@ -1,0 +1,114 @@
+"""The owner of a peer learns who sets its protection, and whom each epsilon holds against."""
+
+import copy
+import json
+import logging
+import threading
+
+import pytest
+from protocol.deployed_rounds import CLASSES, LEARNER, SUM, Round
+
+from p2p_labeldp.cli import main, peer
+from p2p_labeldp.events import Guaranteed
+
+ADDRESS = f"{LEARNER.peer_id.hex()}@127.0.0.1:7800"
+ANYONE = "anyone may join: if the learner runs the other members itself, only the local epsilon holds"
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch, capsys):
+    """Runs a command without the network, where its peer has the given events. Returns the lines of stderr."""
+    monkeypatch.chdir(tmp_path)
+    example = {"features": [1.0], "label": "no"}
+    (tmp_path / "alice.json").write_text(json.dumps(example))
+    (tmp_path / "manifest").write_bytes(Round().envelope)
+    main(["keygen", "alice.key"])
+    commands = {
+        "peer": f"peer alice.json --key alice.key --classes no,yes --listen 127.0.0.1:7801 --learner {ADDRESS}",
+        "manifest": f"manifest check manifest --learner {ADDRESS}",
+        "shard": "shard shard.json --state states",
+    }
+
+    def run(command, options="", *, events=(), limits=None):
+        def take_part(_parties, *, tell, **_):
+            threads = set(threading.enumerate())
+            for event in events:
+                tell(event)
+            for thread in set(threading.enumerate()) - threads:
+                thread.join()
+
+        monkeypatch.setattr(peer, "take_part", take_part)
+        peers = [{"key": "00" * 32, "port": 7801, "example": example}]
+        shard = {"learner": ADDRESS, "classes": CLASSES, "host": "127.0.0.1", "peers": peers, "limits": limits or {}}
+        (tmp_path / "shard.json").write_text(json.dumps(shard))
+        capsys.readouterr()
+        assert main(f"{commands[command]} {options}".split()) != 2
+        return [line.strip() for line in capsys.readouterr().err.splitlines()]
+
+    return run
+
+
+def warns(lines):
+    return sum("the learner alone chooses how much is revealed" in line and "--max-epsilon" in line for line in lines)
+
+
+@pytest.mark.parametrize("command", ["peer --quiet", "manifest --json"])
+@pytest.mark.parametrize(
+    ("limits", "warnings"),
+    [
+        ("", 1),
+        (f"--minimum-size 100 --enrolment-key {'ab' * 32}", 1),
+        ("--max-epsilon 30", 1),
+        ("--max-epsilon 0", 0),
+        ("--max-epsilon 30 --max-local-epsilon 8", 0),
+        ("--colluders 1 --max-colluder-epsilon 2", 0),
+    ],
+)
+def test_a_warning_is_given_unless_a_limit_bounds_epsilon(run, command, limits, warnings):
+    name, option = command.split()
+    assert warns(run(name, f"{option} {limits}")) == warnings
+
+
+def test_a_budget_is_a_limit(run):
+    assert not warns(run("peer", "--label-budget 3"))
+
+
+@pytest.mark.parametrize(("limits", "warnings"), [({"minimum_size": 20}, 1), ({"max_epsilon": 1}, 0)])
+def test_a_quiet_shard_warns_without_a_limit(run, limits, warnings):
+    assert warns(run("shard", "--quiet", limits=limits)) == warnings
+
+
+def told(*states, label_budget=None, **terms):
+    played = Round(**terms)
+    assert played.play(*states, label_budget=label_budget) == "reported"
+    return played.of_first(Guaranteed)
+
+
+@pytest.mark.parametrize("command", ["peer", "shard"])
+def test_the_guarantee_of_resampling_is_printed_once_with_its_adversaries(run, command):
+    events = told(target_epsilon=None, flip_probability=0.25)
+    assert [line for line in run(command, events=events * 2) if "epsilon " in line and "warning" not in line] == [
+        "epsilon 0.370646 at delta 0.111 against the learner alone, with 0 of the 3 members colluding",
+        "local epsilon 1.09861 at delta 0 against the learner and a malicious member, or all",
+        ANYONE,
+    ]
+
+
+def test_the_guarantee_of_a_second_sum_is_printed_with_the_total(run, tmp_path):
+    told(tmp_path / "state", **SUM)
+    assert run("peer", "--max-epsilon 1", events=told(tmp_path / "state", label_budget=2.0, **SUM))[1:5] == [
+        "epsilon 1 at delta 0 against the learner and up to 1 of the 3 members, colluding or malicious",
+        "local epsilon 1.67514 at delta 0 against the learner and more such members, or all",
+        ANYONE,
+        "all 2 releases of this label together, at delta 0: epsilon 2 against the learners alone, local epsilon"
+        " 3.35028 against everyone",
+    ]
+
+
+def test_a_json_log_has_the_warning_and_the_guarantee(run, monkeypatch):
+    logger = logging.getLogger("p2p_labeldp")
+    for name in ("handlers", "level", "propagate"):  # so that they are restored
+        monkeypatch.setattr(logger, name, copy.copy(getattr(logger, name)))
+    lines = [json.loads(line) for line in run("peer", "--log-json --quiet", events=told())]
+    assert [line["level"] for line in lines] == ["warning", "info", "info", "info"]
+    assert lines[1]["text"].startswith("epsilon 1 at delta 0.111 against the learner alone")
