@@ -13,13 +13,14 @@ from p2p_labeldp.cli.output.answers import printable
 HELP = """Check a run's signed guarantee, guarantee.json.
 
 The command computes every number again, checks the signature, and compares the guarantee with the files of the run:
-configuration, result, events, reports and receipts. It prints one line for each check, also for those that are not
-possible. The exit status is 1 if a check fails.
+configuration, result, events, reports, receipts and model. It prints one line for each check, also for those that are
+not possible. The exit status is 1 if a check fails. A seeded run can pass every check, but it protects no label: --json
+then says "private": false.
 
 DIR is a directory that `run --out` or `learner --out` wrote, or only the file guarantee.json, which a learner can give
 to its peers. A peer adds --receipt with its state file. The command then also checks that the peer's report is counted,
 in which cluster, and that its label was flipped as stated. The file alone does not prove how large that cluster was;
-a line says so.
+a line says so. If the label was released more than once, the command prints the total epsilon of all releases.
 
 Without --learner-key, the signer is only the one that the file names.
 
@@ -54,7 +55,7 @@ def command(
     if as_json:
         checks = [{"check": check.name, "status": check.status.value, "text": check.text} for check in verdict.checks]
         found = {"holds": verdict.holds, "learner": verdict.statement.learner, "checks": checks}
-        typer.echo(json.dumps(found))
+        typer.echo(json.dumps(found | {"private": verdict.private}))
     else:
         width = max(len(check.name) for check in verdict.checks)
         for check in verdict.checks:

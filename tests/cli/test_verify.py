@@ -61,7 +61,7 @@ def test_json_has_the_same_checks(one, capsys):
     status, told, _ = asked(capsys, one, "--json")
     verdict = json.loads(told)
     assert status == 0
-    assert list(verdict) == ["holds", "learner", "checks"]
+    assert list(verdict) == ["holds", "learner", "checks", "private"]
     assert (verdict["holds"], verdict["learner"]) == (True, None)
     assert [[check["check"], check["status"], check["text"]] for check in verdict["checks"]] == [
         [line[:14].strip(), line[16:27].strip(), line[29:]] for line in out.splitlines()

@@ -17,6 +17,7 @@ them had every label and could state anything. So their statements are unsigned 
 labels. It names no peer: receipts are listed as digests, and a peer can only recognise its own. So the file can be
 given to peers. To confirm a guess with the digest of the events, an adversary must guess all reports of the round, and
 their times if the engine has a clock. The learner sees these reports as well, and its epsilon bounds what they reveal.
+The same holds for the digest of the model, which is fitted to the reports alone.
 """
 
 from __future__ import annotations

@@ -87,6 +87,8 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
     """SHA-256 of ``facts.jsonl``, in hex."""
     receipts: list[str]
     """SHA-256 of each receipt, in hex, sorted."""
+    model: dict[str, str] = {}
+    """SHA-256 of each file of the saved model, in hex, by name. The file has no such key if there are none."""
 
     @property
     def has_groups(self) -> bool:
@@ -194,7 +196,10 @@ def _canonical(value: Any) -> bytes:
 
 
 def _plain(statement: Statement) -> Any:
-    return json_text.plain(msgspec.to_builtins(statement) | {"mechanism": config.written(statement.mechanism)})
+    fields = msgspec.to_builtins(statement) | {"mechanism": config.written(statement.mechanism)}
+    if not statement.model:  # version 0.1.0 signed its statements without this key
+        del fields["model"]
+    return json_text.plain(fields)
 
 
 def _once_each(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

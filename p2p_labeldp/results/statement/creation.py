@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 import msgspec
@@ -49,7 +49,15 @@ class Basis:
     keys: Keys | None = None
 
 
-def files(facts: str, *, result: Result, config: Config, noisy: Noisy, basis: Basis) -> dict[str, str]:
+def files(
+    facts: str,
+    *,
+    result: Result,
+    config: Config,
+    noisy: Noisy,
+    basis: Basis,
+    model: Mapping[str, str | bytes] | None = None,
+) -> dict[str, str]:
     """Returns the texts of ``guarantee.json`` and, if there is evidence, of ``evidence.json``, by file name.
 
     Args:
@@ -58,8 +66,11 @@ def files(facts: str, *, result: Result, config: Config, noisy: Noisy, basis: Ba
         config: Configuration of the run.
         noisy: The reports.
         basis: Everything else that the statement needs.
+        model: Content of the files of the saved model, by name.
     """
+    digests = {name: _digest(data.encode() if isinstance(data, str) else data) for name, data in (model or {}).items()}
     statement = state(facts, result=result, config=config, noisy=noisy, basis=basis)
+    statement = msgspec.structs.replace(statement, model=digests)
     made = {content.NAME: content.to_file(statement, basis.keys)}
     if basis.evidence is not None:
         made[evidence_checks.NAME] = evidence_checks.to_file(basis.evidence)

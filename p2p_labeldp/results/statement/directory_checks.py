@@ -1,4 +1,4 @@
-"""Compares the files of a run with its statement: configuration, result, events and reports."""
+"""Compares the files of a run with its statement: configuration, result, events, reports and model."""
 
 from __future__ import annotations
 
@@ -15,13 +15,17 @@ from p2p_labeldp.config import written
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import central_mechanisms, masked_rounds
+from p2p_labeldp.results import central_mechanisms, masked_rounds, saved_model
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
-from p2p_labeldp.results.statement import event_summary, untrusted_files
+from p2p_labeldp.results.statement import content, event_summary, evidence_checks, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed, unchecked
 from p2p_labeldp.results.statement.content import MAX_BYTES, Engine, Statement
 from p2p_labeldp.results.statement.event_summary import Happened
+
+_MODEL_FILES = (saved_model.MODEL, saved_model.COLUMNS)
+_CHECKED_FILES = {content.NAME, evidence_checks.NAME, "config.json", "result.json", "facts.jsonl", "noisy.csv"}
+_NAMED_FILES = 5  # other files that a line lists
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,6 +85,40 @@ def checks(statement: Statement, kept: Kept) -> Iterator[Check]:
     yield _secrecy(statement, kept.facts)
 
 
+def further_files(statement: Statement, directory: Path) -> Iterator[Check]:
+    """Compares the saved model with the statement, and names the files of the directory that no check reads.
+
+    Raises:
+        ConfigurationError: The directory cannot be listed.
+    """
+    try:
+        names = {path.name for path in directory.iterdir()}
+    except OSError as exc:
+        raise ConfigurationError(f"{str(directory)!r} cannot be listed: {exc.strerror}", field="DIR") from exc
+    present = [name for name in _MODEL_FILES if name in names]
+    if present or statement.model:
+        yield _model(statement, directory, present)
+    if others := sorted(names.difference(_CHECKED_FILES, _MODEL_FILES)):
+        more = f" and {len(others) - _NAMED_FILES} more" if len(others) > _NAMED_FILES else ""
+        yield unchecked("other files", f"the statement does not cover {', '.join(others[:_NAMED_FILES])}{more}")
+
+
+def _model(statement: Statement, directory: Path, present: list[str]) -> Check:
+    name = "model"
+    if not statement.model:
+        return unchecked(name, "the statement has no digest of a model, so this one may be fitted to any labels")
+    for file in present:
+        try:
+            digest = untrusted_files.digest_of(directory / file, longest=saved_model.MAX_BYTES)
+        except OSError as exc:
+            return failed(name, f"{file} cannot be read: {exc.strerror}")
+        if digest != statement.model.get(file):
+            return failed(name, f"{file} differs from the file that the statement was created from")
+    if missing := [file for file in _MODEL_FILES if file not in present]:
+        return unchecked(name, f"the directory has no {' and no '.join(missing)}")
+    return passed(name, f"{' and '.join(present)} have the stated digests; the training is not repeated")
+
+
 def _configuration(statement: Statement, saved: bytes) -> Check:
     name = "config.json"
     if hashlib.sha256(saved).hexdigest() != statement.config_hash:
@@ -114,7 +152,8 @@ def _result(statement: Statement, result: Result) -> Check:
         differing.append("engine")
     if differing:
         return failed(name, f"{', '.join(differing)} not as stated")
-    return passed(name, f"agrees, for {result.peers} peers in {number_of(len(result.clusters), 'cluster')}")
+    clusters = number_of(len(result.clusters), "cluster")
+    return passed(name, f"accuracy, notes and times cannot be checked; agrees for {result.peers} peers in {clusters}")
 
 
 def _rosters(statement: Statement, summary: Happened) -> Check:

@@ -192,6 +192,8 @@ def _check_receipts(
 def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     """Compares a peer's receipt, and the flip probability in its ledger, with the statement.
 
+    The line gives the guarantee of all releases of the label that the ledger has, not only that of this round.
+
     Args:
         statement: The statement.
         own: The receipt.
@@ -200,17 +202,19 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     name = "own receipt"
     try:
         cluster = _own_cluster(statement, own)
-    except (Refused, ProtocolError) as exc:
+        spent = own.ledger.spent(own.label_id, num_classes=statement.num_classes)
+    except (Refused, ProtocolError, ConfigurationError) as exc:  # the last: the ledger does not fit the stated classes
         return failed(name, cause(exc))
-    proviso = ", if the cluster was as large as stated" if alone else ""
-    local, learner = f"{cluster.local_epsilon:.6g}", f"{cluster.epsilon:.6g} at {cluster.delta:.3g}"
     where = f"in the masked sum of group {cluster.id} of {cluster.size}"
     if cluster.flip_probability is not None:
         where = f"in cluster {cluster.id} of {cluster.size}, flipped with {cluster.flip_probability:g}"
-    return passed(
-        name,
-        f"counted, {where}: epsilon {learner} against this learner alone{proviso}; local epsilon {local}",
-    )
+    proviso = ", if the cluster was as large as stated" if alone else ""
+    learner, local = f"{cluster.epsilon:.6g} at {cluster.delta:.3g} against this learner alone", cluster.local_epsilon
+    if spent.releases > 1:
+        where += f"; the ledger has {spent.releases} releases of this label, in total"
+        learner, local, proviso = f"{spent.epsilon:.6g} at 0 against their learners alone", spent.local_epsilon, ""
+    everyone = f"local epsilon {local:.6g} at 0 against the learner and all members"
+    return passed(name, f"counted, {where}: epsilon {learner}{proviso}; {everyone}")
 
 
 def _own_cluster(statement: Statement, own: KeptReceipt) -> StatedCluster:

@@ -6,6 +6,7 @@ whether the learner deleted what it must delete.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -34,6 +35,12 @@ class Verification:
     def holds(self) -> bool:
         """Whether no check failed."""
         return all(check.status is not Status.FAILED for check in self.checks)
+
+    @property
+    def private(self) -> bool:
+        """Whether the statement holds and protects labels: it has no seed, and a finite epsilon in every cluster."""
+        finite = all(math.isfinite(cluster.epsilon) for cluster in self.statement.clusters)
+        return self.holds and self.statement.seed is None and finite
 
 
 def verify(path: str | Path, *, learner: str | None = None, receipt: KeptReceipt | None = None) -> Verification:
@@ -70,10 +77,13 @@ def _checks(
         yield unchecked("facts", "sizes and counts can only be checked with the directory of the run")
         if statement.learner is not None:
             yield unchecked("receipts", f"{len(statement.receipts)} stated; this needs the directory of the run")
+        if statement.model:
+            yield unchecked("model", "its digest is stated; this needs the directory of the run")
     else:
         kept = directory_checks.read(directory)
         yield from directory_checks.checks(statement, kept)
         yield from evidence_checks.checks(statement, evidence_checks.read(directory), kept.facts)
+        yield from directory_checks.further_files(statement, directory)
     if receipt is not None:
         yield evidence_checks.check_own(statement, receipt, alone=directory is None)
         if directory is None:
