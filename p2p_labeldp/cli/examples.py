@@ -51,9 +51,7 @@ def command(
         raise ConfigurationError(f"{str(present)!r} exists already; choose a new directory", field="--out")
     data = {"name": name or DEFAULT} if csv is None else {"csv": csv, "label": label}
     with renaming_field({**data_source.OF_A_TABLE, "data.name": "NAME", "data.peers": "--count"}):
-        split = experiment.split_of(
-            config.from_mapping({"data": {**data, "peers": count}}), seed=experiment.PUBLIC_SEED
-        )
+        split = experiment.split_of(config.from_mapping({"data": {**data, "peers": count}}), seed=None)
     try:
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     except OSError as exc:

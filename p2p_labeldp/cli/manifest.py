@@ -107,7 +107,7 @@ def create(
     for name in (out, secret_file):
         if Path(name).exists():
             raise ConfigurationError(f"{name!r} exists already; choose a new file", field="--out")
-    prepared = experiment.prepare(chosen, engine="processes", seed=experiment.PUBLIC_SEED)
+    prepared = experiment.prepare(chosen, engine="processes", seed=None)
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)
     manifest = parameters.manifest(round_key=Keys(secret).sealing_public, opened=time.time())

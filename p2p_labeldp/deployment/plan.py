@@ -6,6 +6,8 @@ examples. Peers with different owners run ``peer``, each with its own key.
 
 from __future__ import annotations
 
+import math
+import random
 from collections.abc import Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
@@ -15,6 +17,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
 
@@ -163,7 +166,7 @@ def make(
         raise ConfigurationError(
             "given, but `deploy` creates no enrolments for its peers; remove this setting", field="policy.enrolment_key"
         )
-    prepared = experiment.prepare(chosen, engine="processes", seed=experiment.PUBLIC_SEED)
+    prepared = experiment.prepare(chosen, engine="processes", seed=None)
     study, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())
     if least < parameters.minimum_size:
@@ -177,6 +180,9 @@ def make(
             for row, label in zip(study.features, study.labels, strict=True)
         ]
     _check_examples(examples, classes=parameters.classes, dimension=study.features.shape[1])
+    # A peer's host and port are public and give its index, so the index must not show the order of the examples.
+    examples = sorted(examples, key=lambda example: (example.features, example.label))
+    random.SystemRandom().shuffle(examples)
     given = chosen.exchange.deadlines.join
     join = prepared.pace.join + START_SECONDS * len(hosts) / max(cores, 1.0) if given is None else given
     learner_key = secure().to_hex()
@@ -185,13 +191,7 @@ def make(
     # Assigned in turn, so that the peers of a container do not form a cluster.
     places = [(i % len(hosts), FIRST_PORT + i // len(hosts)) for i in range(peers)]
     addresses = [Address(_id(key), hosts[shard], port) for key, (shard, port) in zip(keys, places, strict=True)]
-    limits = ShardLimits(
-        max_epsilon=chosen.policy.epsilon,
-        max_local_epsilon=chosen.policy.local_epsilon,
-        colluders=chosen.policy.colluders,
-        max_colluder_epsilon=chosen.policy.colluder_epsilon,
-        minimum_size=chosen.policy.minimum_size,
-    )
+    limits = _limits(chosen, len(parameters.classes))
 
     def member(i: int) -> Member:
         contacts = [str(addresses[j]) for j in study.neighbours[i]]
@@ -219,8 +219,25 @@ def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Co
     return config.load(configuration, [*settings, f"data.peers={peers}"])
 
 
-def _id(key: str) -> bytes:
+def _limits(chosen: Config, num_classes: int) -> ShardLimits:
+    """Returns the peers' limits: those of the policy, and otherwise the round's own epsilon.
 
+    A round with a fixed flip probability has no target, so its local epsilon is the limit.
+    """
+    policy, flip = chosen.policy, chosen.mechanism.flip_probability
+    local = policy.local_epsilon
+    if local is None and flip:
+        local = math.ceil(local_epsilon(flip, num_classes) * 1e6) / 1e6  # another computer may round differently
+    return ShardLimits(
+        max_epsilon=chosen.mechanism.target_epsilon if policy.epsilon is None else policy.epsilon,
+        max_local_epsilon=local,
+        colluders=policy.colluders,
+        max_colluder_epsilon=policy.colluder_epsilon,
+        minimum_size=policy.minimum_size,
+    )
+
+
+def _id(key: str) -> bytes:
     return Keys(Secret(bytes.fromhex(key)).identity()).peer_id
 
 

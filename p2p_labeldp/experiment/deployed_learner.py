@@ -18,7 +18,7 @@ from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.results.result import Accuracy, Result
+from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.statement import Basis, Engine
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def learn(
     from p2p_labeldp.network import learner
 
     began, progress = time.monotonic(), progress or Silence()
-    prepared = preparation.prepare(config, engine="processes", seed=preparation.PUBLIC_SEED)
+    prepared = _prepared(config, learner.signed_clustering(setup), say)
     terms = prepared.deployed_terms
     keys, proposal = setup.keys, setup.proposal
     opened_at: float | None = None
@@ -85,12 +85,7 @@ def learn(
         peers=members,
         outcomes={name: count for name, count in counts.items() if count},
         **guarantees_of(prepared, collected.rosters, collected.counted),
-        accuracy=Accuracy(
-            private=None if model is None else training.measured(prepared, model),
-            non_private=None,
-            majority=None,
-            held_out=len(prepared.split.test_labels),
-        ),
+        accuracy=training.accuracy_of(prepared, model),
         seconds={"total": time.monotonic() - began},
         messages=sum(event.messages for event in traffic),
         bytes=sum(event.bytes for event in traffic),
@@ -109,6 +104,21 @@ def learn(
     )
     # A restarted learner can publish the events of its rosters twice.
     return Run(result=result, facts=list(dict.fromkeys(events)), noisy=noisy, config=config, basis=basis)
+
+
+def _prepared(config: Config, signed: dict[str, Any] | None, say: Callable[[str], None]) -> preparation.Prepared:
+    """Prepares the round. If version 0.1.0 has signed its clusters, the table keeps the split of that version."""
+    prepared = preparation.prepare(config, engine="processes", seed=None)
+    if config.data.csv is None or signed in (None, prepared.study.terms.clustering):
+        return prepared
+    earlier = preparation.prepare(config, engine="processes", seed=preparation.PUBLIC_SEED)
+    if earlier.study.terms.clustering != signed:
+        return prepared  # the learner refuses the round, and says why
+    say(
+        f"warning: version 0.1.0 began this round, so its clusters and held-out rows depend on the order of the rows in"
+        f" {config.data.csv!r}; if that order follows the labels, it can show them"
+    )
+    return replace(earlier, study=replace(earlier.study, seed=None))
 
 
 def learn_from_peers(

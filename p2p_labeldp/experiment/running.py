@@ -52,7 +52,7 @@ class Run:
         config: The configuration.
         basis: Rosters, keys and other data that are needed to write ``guarantee.json``.
         model: Fitted to ``noisy``; None if there are no reports.
-        yardsticks: Computes the non-private and the majority-class accuracy; None if this computer has no true labels.
+        yardsticks: Computes the non-private and the majority-class accuracy; None without true labels or held-out rows.
         reading: How the columns of a user's table were read; None for other data.
     """
 
@@ -142,7 +142,7 @@ def run(
         config=config,
         basis=run_round.basis_of(prepared, played),
         model=model,
-        yardsticks=partial(training.yardsticks, prepared),
+        yardsticks=partial(training.yardsticks, prepared) if accuracy.held_out else None,
         reading=prepared.reading,
     )
 

@@ -43,12 +43,10 @@ def measured(prepared: Prepared, model: Any) -> float:
 
 
 def accuracy_of(prepared: Prepared, model: Any) -> Accuracy:
-    private = None if model is None else measured(prepared, model)
-    if prepared.study.seed is None:  # the result can be shared, so it must not use peers' true labels
-        non_private = majority = None
-    else:
-        non_private, majority = yardsticks(prepared)
     held_out = len(prepared.split.test_labels)
+    private = measured(prepared, model) if held_out and model is not None else None
+    # A result without a seed can be shared, so it must not use peers' true labels.
+    non_private, majority = yardsticks(prepared) if held_out and prepared.study.seed is not None else (None, None)
     return Accuracy(private=private, non_private=non_private, majority=majority, held_out=held_out)
 
 

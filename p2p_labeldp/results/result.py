@@ -68,9 +68,9 @@ class Accuracy(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Share of held-out rows whose label a model predicts."""
 
     private: float | None
-    """Accuracy of the model trained on the reports; null if there were none."""
+    """Accuracy of the model trained on the reports; null without reports or held-out rows."""
     non_private: float | None
-    """Accuracy of the same model trained on true labels; null in a deployment and in a run without a seed."""
+    """Accuracy of the same model trained on true labels; null without a seed or held-out rows."""
     majority: float | None
     """Accuracy of always predicting the most frequent true label; null whenever ``non_private`` is null."""
     held_out: int | None = None

@@ -63,7 +63,7 @@ def with_settings(
     )
     if clusters is not None or table is None:
         return config
-    split = experiment.split_of(config, seed=experiment.PUBLIC_SEED if seed is None else seed, table=table)
+    split = experiment.split_of(config, seed=seed, table=table)
     count = suggested_clusters.count_for(
         len(split.train_labels),
         minimum_size,

@@ -163,7 +163,8 @@ def simulate(
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Share of a cluster's answers that may be lost.
-        test_size: Share of rows that are held out to test the model. Their labels are not protected.
+        test_size: Share of rows that are held out to test the model. Their labels are not protected. With 0, all
+            labels are protected and no accuracy is measured.
         model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
@@ -192,7 +193,7 @@ def simulate(
         seed=number,
     )
     done = experiment.run(config, engine=engine, seed=number, table=table)
-    label_space = experiment.split_of(config, seed=number or 0, table=table).label_space
+    label_space = experiment.split_of(config, seed=number, table=table).label_space
     result = msgspec.structs.replace(done.result, notes=[in_python(note) for note in done.result.notes])
     return Simulated(
         result=result,

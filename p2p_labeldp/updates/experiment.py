@@ -18,7 +18,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.config import Config, Updates, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
-from p2p_labeldp.data.datasets.split import majority
+from p2p_labeldp.data.datasets.split import majority, require_held_out
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
 from p2p_labeldp.updates import guarantees, masking
@@ -137,6 +137,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
         directory=data_directory,
         verify=data.verify,
     )
+    require_held_out(split, by="training with private updates")
     peers, features = split.train_features.shape
     with renaming_field({"model": "updates.model"}):
         model = regression.build(chosen.model, features=features, classes=len(split.label_space))

@@ -236,7 +236,7 @@ def test_examples_of_a_table_are_the_rows_that_its_learner_clusters(capsys, tmp_
     assert main(["examples", "--csv", csv, "--label", "outcome", "--count", "3", "--out", str(out)]) == 0
     assert capsys.readouterr().out == f"3 examples in {out}; classes: ill,well\n"
     chosen = config.load("by-hand", [f"data.csv={csv}", "data.label=outcome"])
-    split = experiment.split_of(chosen, seed=experiment.PUBLIC_SEED)
+    split = experiment.split_of(chosen, seed=None)
     for i in range(3):
         example = json.loads((out / f"{i}.json").read_text())
         assert example["features"] == split.train_features[i].tolist()

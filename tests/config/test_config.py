@@ -114,7 +114,7 @@ def test_unknown_key_is_refused_and_the_nearest_one_suggested(key, meant):
     ("key", "good", "bad"),
     [
         ("data.peers", ["2", "1000000000", "none"], ["1", "0", "-3", "2.0", "true", '"2"', "1e9", "1000000001"]),
-        ("data.test_share", ["0.01", "0.99"], ["0", "1", "0.0", "1.0", "-0.1", "nan", "inf", "true", "half"]),
+        ("data.test_share", ["0", "0.01", "0.99"], ["1", "1.0", "-0.1", "nan", "inf", "true", "half"]),
         ("clusters.count", ["1", "100"], ["0", "1.5", "nan", "none_at_all"]),
         ("clusters.minimum_size", ["2"], ["1", "-inf"]),
         ("topology.kind", ["ring", '"star"'], ["mesh", "1", "[]"]),
@@ -152,7 +152,7 @@ def test_value_out_of_range_is_refused_with_the_range(key, good, bad):
 def test_values_created_in_python_are_checked_too():
     assert Data(name="x", test_share=0.5).test_share == 0.5
     with pytest.raises(
-        ConfigurationError, match=r"^data\.test_share: nan given; it must be a number above 0 and below 1$"
+        ConfigurationError, match=r"^data\.test_share: nan given; it must be a number at least 0 and below 1$"
     ):
         Data(name="x", test_share=float("nan"))
 

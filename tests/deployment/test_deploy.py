@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from p2p_labeldp.cli.app import main
+from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.deployment.shard import read
 from p2p_labeldp.protocol.address import parse_address
 
@@ -43,6 +44,34 @@ def test_every_peer_is_in_one_shard_and_has_its_own_key(deployed):
     assert len(shards) == 4
     assert len(set(keys)) == len(keys) == 40
     assert {shard.limits.max_epsilon for shard in shards} == {2.0}
+
+
+@pytest.mark.parametrize("platform", ["compose", "k8s"])
+@pytest.mark.parametrize(
+    ("own", "weaker"),
+    [
+        (["target_epsilon=0.7"], ["target_epsilon=0.8"]),
+        (["kind=masked_counts", "target_epsilon=0.7"], ["kind=masked_counts", "target_epsilon=0.8"]),
+        (["target_epsilon=none", "flip_probability=0.1"], ["target_epsilon=none", "flip_probability=0.09"]),
+    ],
+)
+def test_peers_accept_the_deployed_round_and_refuse_one_with_less_noise(deployed, tmp_path, platform, own, weaker):
+    def settings(mechanism):
+        given = ["data.peers=40", "clusters.count=1", "exchange.deadlines.join=3000"]
+        return [f"--set={one}" for one in (*given, *(f"mechanism.{one}" for one in mechanism))]
+
+    out = deployed(platform, "breast-cancer", "--peers", "40", "--shards", "1", *settings(own))
+    if platform == "compose":
+        shard = (out / "secrets/shard-0.json").read_text()
+    else:
+        shard = documents(out / "peers.yaml")[1]["stringData"]["shard-0.json"]
+    limits = [f"--{name.replace('_', '-')}={value}" for name, value in json.loads(shard)["limits"].items() if value]
+    key = str(tmp_path / "key")
+    assert main(["keygen", key]) == 0
+    for status, mechanism in enumerate((own, weaker)):
+        file = str(tmp_path / f"{status}.manifest")
+        assert main(["manifest", "create", "breast-cancer", "--key", key, "--out", file, *settings(mechanism)]) == 0
+        assert main(["manifest", "check", file, "--learner", keys_of(key)[1], "--size", "40", *limits]) == status
 
 
 def test_contacts_have_the_addresses_at_which_peers_listen(deployed):
@@ -149,7 +178,9 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
     )
     (shard,) = [read(str(file)) for file in (out / "secrets").glob("shard-*.json")]
     given = [json.loads((examples / f"{i}.json").read_text()) for i in range(20)]
-    assert [{"features": peer.example.features, "label": peer.example.label} for peer in shard.peers] == given
+    held = [{"features": peer.example.features, "label": peer.example.label} for peer in shard.peers]
+    assert sorted(held, key=str) == sorted(given, key=str)
+    assert held != given  # ports are public; equal with probability 1/20!
 
 
 @pytest.mark.parametrize(

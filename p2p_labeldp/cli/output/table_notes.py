@@ -41,7 +41,7 @@ def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool)
     assert table is not None
     _print_notes(table.findings, local=say)
     public_seed = experiment.PUBLIC_SEED if seed is None else seed
-    split = experiment.split_of(config, seed=public_seed)
+    split = experiment.split_of(config, seed=seed)
     if say:
         for line in user_tables.diagnostics(table.features, table.names, table.labels):
             typer.echo(f"{LOCAL}: {line}", err=True)

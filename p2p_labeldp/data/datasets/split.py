@@ -65,8 +65,8 @@ def load(
     Args:
         name: Name of the data set; ``known`` lists them.
         seed: Seed of the run. The seed of the shuffle is derived from it (``Stream.DATA``, index 0).
-        test_share: Share of all rows that is held out, above 0 and below 1, rounded up to whole rows. Image data sets
-            ignore it.
+        test_share: Share of all rows that is held out, at least 0 and below 1, rounded up to whole rows. Image data
+            sets ignore it.
         peers: Number of training rows, taken from the start of the shuffle. Default: all. The held-out rows do not
             depend on it, so results for different numbers can be compared. Only ``synthetic`` is created in the size
             that is asked for.
@@ -77,10 +77,7 @@ def load(
         ConfigurationError: The name is unknown, a number is out of range, or files are missing, truncated or altered.
     """
     label_space = label_space_of(name)
-    if not 0 < test_share < 1:
-        raise ConfigurationError(
-            f"{test_share!r} given; it must be a number above 0 and below 1", field="data.test_share"
-        )
+    check_test_share(test_share)
     if peers is not None and peers < 2:
         raise ConfigurationError(f"{peers!r} given; at least 2 are needed", field="data.peers")
     # RandomState, not Generator: NumPy never changes its streams, so a seed always gives the same split.
@@ -123,6 +120,22 @@ def _images(
         name=name,
         verified=found.verified,
     )
+
+
+def check_test_share(share: float) -> None:
+    """Raises ``ConfigurationError`` unless ``share`` is a possible share of held-out rows."""
+    if not 0 <= share < 1:
+        raise ConfigurationError(
+            f"{share!r} given; it must be a number at least 0 and below 1", field="data.test_share"
+        )
+
+
+def require_held_out(split: Split, *, by: str) -> None:
+    """Raises ``ConfigurationError`` if the split has no held-out rows. ``by`` names the job that needs them."""
+    if not len(split.test_labels):
+        raise ConfigurationError(
+            f"0 given, but {by} needs held-out rows; choose a share above 0, such as 0.2", field="data.test_share"
+        )
 
 
 def _check_peers(peers: int | None, available: int, name: str) -> None:

@@ -12,7 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp import randomness
-from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns, label_column, table_files
 from p2p_labeldp.data.user_tables.cells import Cells
@@ -57,18 +57,20 @@ class UserTable:
     def __len__(self) -> int:
         return len(self.labels)
 
-    def split(self, *, seed: int, test_share: float, peers: int | None = None) -> Split:
+    def split(
+        self, *, seed: int, test_share: float, peers: int | None = None, rows: npt.NDArray[np.int64] | None = None
+    ) -> Split:
         """Splits the table into held-out rows and one training row per peer. The shuffle depends only on the seed.
+
+        ``rows`` gives the indices of all rows in their order before the shuffle. Default: the table's own order, which
+        the split then shows to anyone who knows the seed.
 
         Raises:
             ConfigurationError: ``test_share`` is out of range, or the table has too few rows.
         """
-        if not 0 < test_share < 1:
-            raise ConfigurationError(
-                f"{test_share!r} given; it must be a number above 0 and below 1", field="data.test_share"
-            )
+        check_test_share(test_share)
         random = np.random.RandomState(randomness.generator_seed(randomness.check_seed(seed), Stream.DATA, 0))
-        order = random.permutation(len(self))
+        order = random.permutation(len(self) if rows is None else rows)
         held_out = math.ceil(len(self) * test_share)
         available = len(self) - held_out
         if not 2 <= (peers or available) <= available:

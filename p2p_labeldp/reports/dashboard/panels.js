@@ -170,7 +170,7 @@ function drawResult() {
     make("th", { scope: "row" }, who), make("td", { class: "number" }, epsilon),
     make("td", { class: "number" }, delta))));
   byId("guarantee").closest(".scroll").hidden = !result.guarantee.length;
-  say("accuracy", result.accuracy === null ? "No model was fitted: there were no reports."
+  say("accuracy", result.accuracy === null ? "No accuracy was measured: it needs reports and held-out rows."
     : `The model labels a share of ${result.accuracy} of the held-out rows rightly.`);
 }
 

@@ -249,6 +249,8 @@ def _accuracy(run: SavedRun, key: str) -> str:
         )
         if value is not None
     ]
+    if accuracy.held_out == 0:
+        return "<p>Accuracy was not measured: no rows were held out.</p>"
     if not lines:
         return "<p>No model was trained: there were no reports.</p>"
     rows = "an unknown number of" if accuracy.held_out is None else f"{accuracy.held_out:,}"

@@ -15,6 +15,7 @@ import numpy as np
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.config import Config, Mechanism
+from p2p_labeldp.data.datasets.split import require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import Prepared, run_round, training
@@ -76,24 +77,28 @@ def compare(
     public = experiment.PUBLIC_SEED if seed is None else seed
     tallies: dict[Method, _Tally] = defaultdict(_Tally)
     sizes: set[int] = set()
-    for number in range(trials):
+    seeds = [None if seed is None else seed + number for number in range(trials)]
+    for number, own in enumerate(seeds):
         trial = experiment.prepare(
             config,
             engine="population",
-            seed=None if seed is None else seed + number,
+            seed=own,
             public_seed=public + number,
             table=table,
             data_directory=data_directory,
         )
+        require_held_out(trial.split, by="a comparison")
         on_trial(number + 1)
         sizes.update(trial.sizes.tolist())
         _run_all(trial, epsilon, tallies)
     delta = methods.central_delta(tallies[methods.RESAMPLING].delta, len(trial.split.train_labels))
     trainer = methods.trainer(epsilon=epsilon, delta=delta)
     spent = methods.trainers_epsilon(trainer, delta)
-    for number in range(trials):  # read again, since the data of all trials may not fit into memory at once
-        split = experiment.split_of(config, seed=public + number, table=table, data_directory=data_directory)
-        accuracy = methods.measured(trainer, split, _trainer_rng(None if seed is None else seed + number))
+    for number, own in enumerate(seeds):  # read again, since the data of all trials may not fit into memory at once
+        split = experiment.split_of(
+            config, seed=own, public_seed=public + number, table=table, data_directory=data_directory
+        )
+        accuracy = methods.measured(trainer, split, _trainer_rng(own))
         tallies[methods.DP_SGD].add(accuracy, spent, delta, math.inf)
     trained_on, held_out = len(trial.split.train_labels), len(trial.split.test_labels)
     return Comparison(

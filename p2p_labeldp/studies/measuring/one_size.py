@@ -257,7 +257,7 @@ def _accuracy(question: Question, size: int, flip: float) -> tuple[float | None,
         return None, None, None
     split = experiment.split_of(config, seed=question.seed, table=question.table)
     peers = len(split.train_labels)
-    if size > peers or size < config.policy.minimum_size:
+    if size > peers or size < config.policy.minimum_size or not len(split.test_labels):
         return None, None, None
     clustered = msgspec.structs.replace(
         config,

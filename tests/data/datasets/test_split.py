@@ -90,8 +90,8 @@ def test_synthetic_rows_have_the_requested_number(peers, share):
             "data.peers: 456 given; it must be from 2 to 455, the number of training rows of breast-cancer",
         ),
         ({"peers": 1}, "data.peers: 1 given; at least 2 are needed"),
-        ({"test_share": 1.0}, "data.test_share: 1.0 given; it must be a number above 0 and below 1"),
-        ({"test_share": float("nan")}, "data.test_share: nan given; it must be a number above 0 and below 1"),
+        ({"test_share": 1.0}, "data.test_share: 1.0 given; it must be a number at least 0 and below 1"),
+        ({"test_share": float("nan")}, "data.test_share: nan given; it must be a number at least 0 and below 1"),
         ({"test_share": 0.999}, "data.test_share: 0.999 leaves 0 training rows; at least 2 are needed"),
     ],
 )

@@ -1,0 +1,104 @@
+"""Gives the rows of a table an order that depends neither on the order of its lines nor, visibly, on its labels.
+
+Tables are often sorted by their label, and anyone can undo a public shuffle. So a run without a seed sorts first:
+
+1. By the features. This step is public, so every computer finds the same features at each position, and the same
+   clusters. The column with the most distinct values counts first. Leaving out another column then moves few rows.
+2. Rows with equal features are sorted by their class, and then shuffled by a secret. Without the secret, all their
+   orders are equally likely, whatever the labels are. The user's state directory keeps the secret: with a new one for
+   each run, other rows would be held out each time, and held-out labels are not protected.
+
+Changing one label changes nothing outside its group of equal rows. With two classes it changes one position. With K
+classes it can change K - 1 of them; no rule that ignores the order of lines always changes only one.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+import logging
+import os
+import tempfile
+from contextlib import suppress
+from functools import cache
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.randomness import keyed_stream
+from p2p_labeldp.user_state import state_directory
+
+_FILE = "row-order.secret"
+_SECRET_BYTES = 32
+
+_Integers = npt.NDArray[np.int64]
+
+
+def sorted_rows(table: UserTable) -> _Integers:
+    """Returns the indices of the table's rows in the order that the module describes, shape (n,).
+
+    Raises:
+        ConfigurationError: The file with the secret is damaged. It is read only if some rows have equal features.
+    """
+    # Bits are compared, since 0.0 and -0.0 are equal numbers that look different in a saved file.
+    columns = sorted(np.asarray(table.features, dtype=np.float64).view(np.int64).T, key=_distinct, reverse=True)
+    order, tied = np.arange(len(table)), np.arange(len(table))  # tied: positions whose group has several rows
+    groups = np.zeros(len(table), dtype=np.int64)  # of the tied positions, in rising order
+    for column in columns:
+        rows = order[tied]
+        order[tied] = rows = rows[np.lexsort((column[rows], groups))]
+        values = column[rows]
+        groups = np.append(0, np.cumsum((values[1:] != values[:-1]) | (groups[1:] != groups[:-1])))
+        several = np.bincount(groups)[groups] > 1
+        tied, groups = tied[several], groups[several]
+        if not len(tied):
+            return order
+    rows = order[tied]
+    by_name = np.argsort(np.argsort(table.label_space.classes))  # the order of --classes must not matter
+    rows = rows[np.lexsort((by_name[table.labels[rows]], groups))]
+    order[tied] = rows[np.lexsort((_secret_words(table, columns[0][order])[tied], groups))]
+    return order
+
+
+def _distinct(column: _Integers) -> int:
+    return int(np.count_nonzero(np.diff(np.sort(column))))
+
+
+def _secret_words(table: UserTable, first_column: _Integers) -> npt.NDArray[np.uint64]:
+    """Returns a secret 64-bit word for each position.
+
+    Another table or label column gets other words, because a reader who knows its labels learns its shuffle.
+    """
+    label = "" if table.reading is None else table.reading.label
+    purpose = hashlib.sha256(first_column.tobytes()).digest() + label.encode(errors="replace")
+    return keyed_stream.random_words(keyed_stream.generator(hmac.digest(_secret(), purpose, "sha256")), len(table))
+
+
+def _secret() -> bytes:
+    """Returns the user's secret, which the first call creates. Without a state directory it lasts for this process."""
+    try:
+        file = state_directory() / _FILE
+        if not file.exists():
+            # A link never replaces a file, so commands that start together all read the same, complete secret.
+            with tempfile.NamedTemporaryFile(dir=file.parent, buffering=0) as new, suppress(FileExistsError):
+                new.write(os.urandom(_SECRET_BYTES))
+                os.fsync(new.fileno())
+                os.link(new.name, file)
+        secret = file.read_bytes()
+    except OSError as exc:
+        return _secret_of_process(exc.strerror or str(exc))
+    if len(secret) != _SECRET_BYTES:
+        raise ConfigurationError(f"{str(file)!r} is damaged; restore it, or delete it and have other rows held out")
+    return secret
+
+
+@cache
+def _secret_of_process(reason: str) -> bytes:
+    logging.getLogger(__name__).warning(
+        "warning: the secret that orders rows with equal features cannot be kept (%s), so each run holds out other"
+        " rows, whose labels are not protected; set XDG_STATE_HOME to a lasting directory, or data.test_share to 0",
+        reason,
+    )
+    return os.urandom(_SECRET_BYTES)
