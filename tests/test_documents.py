@@ -9,6 +9,8 @@ A block of code is fenced, or indented by four spaces. An HTML comment above it 
     printed: by `COMMAND`     the same for the output of this command
     kept: REASON              the Python code is saved, not run
 
+In a printed line, ``…`` stands for the columns that are left out.
+
 Python code whose first line ends with a comment like ``# mine.py`` is also saved under that name for later commands.
 """
 
@@ -33,7 +35,7 @@ from p2p_labeldp import config
 ROOT = Path(__file__).parents[1]
 DOCUMENTS = ("README.md", "CONTRIBUTING.md", *sorted(f"docs/{path.name}" for path in (ROOT / "docs").glob("*.md")))
 MINIMUM_BLOCKS = {
-    "README.md": 1,
+    "README.md": 2,
     "docs/accounting.md": 12,
     "docs/architecture.md": 1,
     "docs/deployment.md": 2,
@@ -43,7 +45,7 @@ MINIMUM_BLOCKS = {
     "docs/python.md": 5,
     "docs/rounds.md": 2,
     "docs/sites.md": 1,
-    "docs/tutorial.md": 12,
+    "docs/tutorial.md": 15,
     "docs/updates.md": 5,
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
@@ -202,6 +204,16 @@ def test_results_in_the_readme_are_those_of_the_benchmarks():
         assert figure in benchmarks, figure
 
 
+def test_the_readme_has_at_most_100_lines():
+    assert len((ROOT / "README.md").read_text(encoding="utf-8").splitlines()) <= 100
+
+
+def test_every_peer_of_the_tutorial_limits_its_epsilon():
+    peers = [line for block in blocks_of("docs/tutorial.md") for line in block.lines if "p2p-labeldp peer " in line]
+    assert peers
+    assert all("--max-epsilon" in line for line in peers)
+
+
 def test_the_page_of_configuration_keys_is_current():
     page = runpy.run_path(ROOT / "docs/reference/configuration.py")["page"]()
     assert (ROOT / "docs/configuration.md").read_text(encoding="utf-8") == page, "run `make configuration`"
@@ -259,6 +271,9 @@ TOLERANCE = 0.25
 def alike(shown, printed):
     """Returns whether two lines have the same words and nearly the same numbers."""
     ours, theirs = shown.split(), printed.split()
+    if "…" in ours and len(theirs) >= len(ours):
+        at = ours.index("…")
+        theirs[at : at + 1 + len(theirs) - len(ours)] = ["…"]
     return len(ours) == len(theirs) and all(map(_word_alike, ours, theirs))
 
 
@@ -272,6 +287,9 @@ def test_lines_with_other_words_or_numbers_differ():
     assert alike("0 of 123 said two", "0 of 118 said two")
     assert not alike("0 of 123 said two", "1 of 123 said two")
     assert not alike("0 of 123 said two", "0 of 60 said two")
+    assert alike("8 … 0.9", "8 inf pass 0.9")
+    assert not alike("8 … 0.9", "8 inf 0.9 0.5")
+    assert not alike("8 … 0.9", "8 0.9")
     assert not alike("verdict pass", "verdict fail: flip_rate")
     assert not alike("verdict fail: flip_rate", "verdict fail: flip_rate, self_picks")
 
