@@ -22,4 +22,4 @@ sys.exit(pytest.main(["--collect-only", "-qq", *sys.argv[1:]]))
 def test_only_portable_tests_are_collected_without_the_modules_of_unix(selection, status):
     command = [sys.executable, "-c", WITHOUT_UNIX, selection]
     done = subprocess.run(command, cwd=Path(__file__).parents[1], capture_output=True, text=True, check=False)
-    assert done.returncode == status, done.stdout
+    assert done.returncode == status, f"{done.stdout}\nLeave out a file that needs Unix in .ci/portable-tests."
