@@ -14,6 +14,7 @@ from __future__ import annotations
 import math
 
 from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results.adversary_names import NAMES, name_of
 from p2p_labeldp.results.result import ViewResult
 
 FALSE_ALARMS = 5
@@ -28,33 +29,33 @@ TEST = (
 
 WHO = {
     "learner": (
-        "learner alone",
+        NAMES["learner"],
         "It receives one changed label from each participant and does not know whose label it is.",
     ),
     "learner+1": (
-        "learner and 1 member that follows the protocol",
+        NAMES["learner+1"],
         "The member tells the learner what it sees, such as whose label it requested. It requests only one label.",
     ),
     "learner+site": (
-        "learner and a site, or the study's office",
+        NAMES["learner+site"],
         "A site can request every changed label, and the office can invent sites.",
     ),
     "learner+relay": (
-        "learner and a relay",
+        NAMES["learner+relay"],
         "A relay cannot read messages. It sees which sites exchange them and when, which can show whose changed label"
         " is in which report.",
     ),
     "learner+all": (
-        "learner and a malicious member, or all",
+        NAMES["learner+all"],
         "All other participants help the learner, or one participant breaks the protocol and requests every label, or"
         " an observer of the network helps the learner. Then only the random change of the person's own label helps.",
     ),
     "mates": (
-        "members without the learner",
+        NAMES["mates"],
         "They forward encrypted labels that only the learner can read.",
     ),
     "curator": (
-        "trusted curator",
+        NAMES["curator"],
         "One trusted party collects the true labels.",
     ),
 }
@@ -111,28 +112,15 @@ def guarantee(epsilon: float, delta: float, *, against: str, neighbours: str) ->
 
 
 def adversary(view: str, mechanism: str) -> tuple[str, str]:
-    """Returns the name of an adversary as a row of a table, and what it sees.
-
-    One view means different adversaries in different mechanisms. ``learner+1`` allows for a malicious member of a
-    masked sum. In resampling it does not, because a malicious member can request every label.
-    """
-    name, sees = WHO.get(view, WHO["learner+1"])
-    helpers = view.removeprefix("learner+")
+    """Returns the name of an adversary as a row of a table, and what it sees."""
+    name = name_of(view, mechanism)
     if mechanism.startswith("masked_"):
-        if helpers.isdigit():
-            name = "learner and 1 malicious member" if helpers == "1" else f"learner and {helpers} malicious members"
-        elif helpers == "all":
-            name = "learner and any number of malicious members"
         return name, SUMMING_LEARNER.get(view, SUMMING_LEARNER["learner+1"])
-    if mechanism not in ("resampling", "permute") and view.startswith("learner"):
-        return "learner and all other peers" if helpers == "all" else name, CENTRAL_LEARNER
-    if view not in WHO:
-        name = f"learner and {helpers} members that follow the protocol"
-    if mechanism == "permute" and helpers == "all":
-        return "learner and the shuffler, or all members", _SHUFFLED_ALL
-    if mechanism == "permute" and view.startswith("learner"):
-        return name, SHUFFLED_LEARNER
-    return name, sees
+    if mechanism == "resampling" or not view.startswith("learner"):
+        return name, WHO.get(view, WHO["learner+1"])[1]
+    if mechanism == "permute":
+        return name, _SHUFFLED_ALL if view == "learner+all" else SHUFFLED_LEARNER
+    return name, CENTRAL_LEARNER
 
 
 def who(view: str, mechanism: str) -> tuple[str, str]:

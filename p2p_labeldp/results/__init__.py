@@ -8,6 +8,7 @@
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
 - ``verdict``: whether the trained model is useful
 - ``ordered_views``: guarantees against stronger and stronger adversaries, in comparable numbers
+- ``adversary_names``: how these adversaries are called in print
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals
 - ``saved_model``: the fitted model of a user's table, and scores of new rows
 - ``spreadsheet_text``: escapes text that a spreadsheet would run as a formula
