@@ -323,6 +323,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "model_labels": "experiment.central_release",
         "weights": "experiment.central_release",
     },
+    "protocol.peer.probes": {"REPEATS": "protocol.peer.timeouts"},
     "results.result": {
         "CLAIM": "results.run_directory",
         "RunDirectory": "results.run_directory",
@@ -341,6 +342,7 @@ RENAMED = {
     "Adversary": "Party",
     "Aggregator": "Averager",
     "AggregatorState": "State",
+    "Calls": "Probing",
     "CentralRelease": "Play",
     "CollectorState": "State",
     "ConformanceVerdict": "Verdict",

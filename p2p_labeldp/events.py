@@ -23,6 +23,8 @@ Name: TypeAlias = int | str
 MAX_ABOUT = 300  # characters; keeps a line short enough for one atomic write to a pipe
 SHORT_ID = 16
 """Hex digits of an id in an event: 64 bits, which are unique within a round."""
+CALL = "label request or probe"
+"""How ``Rejected`` names a refused call. Its kind and its sender would show which member a peer selected."""
 
 
 class Outcome(StrEnum):

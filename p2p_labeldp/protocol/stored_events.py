@@ -79,6 +79,13 @@ class AnsweredWith(Answered, frozen=True, kw_only=True, tag=True):
     box: bytes
 
 
+class SealedFor(Event, frozen=True, kw_only=True, tag=True):
+    """The sealed label that was prepared for a member that sent a probe. Storing it takes as long as for an answer."""
+
+    asker_id: bytes
+    box: bytes
+
+
 class AskedFor(Asked, frozen=True, kw_only=True, tag=True):
     """The peer has selected the member ``mate_id`` for its label request."""
 
@@ -94,7 +101,7 @@ class HeldBox(Held, frozen=True, kw_only=True, tag=True):
 class ReadyWith(Ready, frozen=True, kw_only=True, tag=True):
     """The peer has signed its ready record, which says that it was able to answer all label requests.
 
-    ``silent`` lists the members that did not reply to its probes. If one of them is ready, this peer must not report.
+    ``silent`` lists the members that did not confirm its calls. If one of them is ready, this peer must not report.
     """
 
     silent: tuple[bytes, ...]
@@ -252,6 +259,7 @@ KeptFact: TypeAlias = (
     | TimedBy
     | AskedFor
     | AnsweredWith
+    | SealedFor
     | HeldBox
     | Ready
     | ReadyWith
@@ -280,7 +288,7 @@ KeptFact: TypeAlias = (
 KINDS: tuple[type[Event], ...] = get_args(KeptFact)
 _PRIVATE = frozenset(
     {Flipped, TimedBy, Cleared, Abandoned, OpenedWith, Heard, Rostered, Closed, RunOpened, Checkpoint, RunClosed}
-    | {Summed, TookList, Replied, StepEnded}
+    | {SealedFor, Summed, TookList, Replied, StepEnded}
 )
 _SHOWN_AS: dict[type[Event], type[Event]] = {
     JoinedAs: Joined,

@@ -228,13 +228,20 @@ def flipped(study):
     return population.play(study.labels, clusters, [FLIP] * len(SIZES), seed=study.seed).flipped
 
 
+def askers(capture):
+    """Maps each peer that selected another member to that member. The other peers get no answer over the network."""
+    return {fact.peer: fact.mate for fact in capture.played.facts if isinstance(fact, Asked) and fact.mate != fact.peer}
+
+
 def accepted(capture):
-    return {fact.peer: fact.label for fact in capture.played.facts if isinstance(fact, Accepted)}
+    """Maps each of the ``askers`` to the label in its report."""
+    reports = (fact for fact in capture.played.facts if isinstance(fact, Accepted))
+    return {fact.peer: fact.label for fact in reports if fact.peer in askers(capture)}
 
 
 def told(capture, labels):
-    """Maps each peer to the label of the member that it asked."""
-    return {fact.peer: int(labels[fact.mate]) for fact in capture.played.facts if isinstance(fact, Asked)}
+    """Maps each of the ``askers`` to the label of the member that it asked."""
+    return {peer: int(labels[mate]) for peer, mate in askers(capture).items()}
 
 
 # -- rounds with all defences -----------------------------------------------------------------------------------------
@@ -261,12 +268,12 @@ def test_the_capture_is_complete(captures):
         )
         assert told.total() > 10 * len(capture.study)
         assert not told - seen
-        assert len(list(capture.answers())) >= len(capture.study)
+        assert len(list(capture.answers())) >= len(askers(capture)) > 10
 
 
 def test_no_label_is_readable_on_the_network_or_by_another_peer(captures):
     capture = captures["nothing"]
-    assert sorted({asker for asker, *_ in capture.answers()}) == list(range(sum(SIZES)))
+    assert sorted({asker for asker, *_ in capture.answers()}) == sorted(askers(capture))
     assert labels_found(capture, capture.rings) == {}
     assert reports_found(capture, capture.rings) == set()
 
@@ -299,7 +306,7 @@ def test_without_sealing_the_same_search_finds_every_flipped_label(captures):
     capture = captures["sealing_off"]
     found = labels_found(capture, capture.rings)
     assert found == told(capture, flipped(capture.study)) == accepted(capture)
-    assert len(found) == sum(SIZES)
+    assert len(found) == len(askers(capture))
     assert reports_found(capture, capture.rings) == set(range(sum(SIZES)))
 
 
@@ -307,7 +314,7 @@ def test_with_answers_sealed_for_the_requesting_peers_the_same_search_finds_ever
     capture = captures["sealed_for_the_asker"]
     found = labels_found(capture, capture.rings)
     assert found == told(capture, flipped(capture.study))
-    assert len(found) == sum(SIZES)
+    assert len(found) == len(askers(capture))
     assert accepted(capture) == {}  # the learner can't open them: an honest one would notice
 
 

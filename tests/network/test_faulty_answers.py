@@ -17,6 +17,7 @@ from p2p_labeldp.events import Asked, Held, Outcome, Reason
 from p2p_labeldp.network.http import HttpServer, posting
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Answer
+from p2p_labeldp.protocol.peer.resampling import Exchange
 
 pytestmark = pytest.mark.processes
 
@@ -99,6 +100,13 @@ async def spoilt(directory, monkeypatch, fault):
             fault(self, response, elsewhere.sockets[0].getsockname()[1])
         return response
 
+    def another_member(self):  # a peer that selects itself gets no answer over the network
+        draw(self)
+        self.mate = next(member for member in self._roster.members if member != self._keys.peer_id)
+        return self.mate
+
+    draw = Exchange.draw
+    monkeypatch.setattr(Exchange, "draw", another_member)
     elsewhere = await asyncio.start_server(visited, "127.0.0.1", 0)
     monkeypatch.setattr(HttpServer, "_answer", faulty)
     try:

@@ -16,7 +16,7 @@ from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine
-from p2p_labeldp.protocol.messages import Answer, Done, Refusal
+from p2p_labeldp.protocol.messages import Answer, Ask, Done, Probe, Refusal
 
 SERVER, CLIENT = SigningKey(b"S" * 32), SigningKey(b"C" * 32)
 FLIP = Flipped(peer=0, label_id="label", flip_probability=0.1, flipped_label=1, round_id="", roster="")
@@ -203,3 +203,20 @@ async def test_after_a_failed_timer_handler_the_next_timer_still_ends_the_round(
         host.start(Breaking(), elapsed=0.0)
         await asyncio.wait_for(host.finished(), 60.0)  # without the second timer, the round would never end
     assert told == [ZeroDivisionError]
+
+
+async def test_the_counted_bytes_do_not_show_whether_a_call_was_a_label_request():
+    counted = []
+    for call in (Ask(bytes(32), bytes(32), bytes(16)), Probe(bytes(32), bytes(32))):
+        async with HttpClient() as client:
+            host, machine, replied = Host(key=SERVER, client=client, sink=lambda _: None), Answering(), asyncio.Event()
+            try:
+                to = Address(SERVER.peer_id, "127.0.0.1", await host.listen("127.0.0.1", 0))
+                machine.name = 0
+                machine.send(to, call, lambda *_, replied=replied: replied.set(), 0.0, 60.0)
+                host.start(machine, elapsed=0.0)
+                await replied.wait()
+                counted.append(host.sent.bytes_sent)
+            finally:
+                await host.close()
+    assert counted[0] == counted[1] > 0

@@ -5,6 +5,7 @@
 Any other exception fails.
 """
 
+import functools
 import random
 import types
 from enum import Enum
@@ -44,6 +45,8 @@ def snapshot(value, known=None):
         return sorted(map(repr, value))
     if isinstance(value, msgspec.Struct):
         return repr(value)
+    if isinstance(value, functools.partial):
+        return snapshot((value.func, value.args), known)
     if callable(value):
         return value.__qualname__
     if type(value).__module__.startswith("p2p_labeldp"):

@@ -19,6 +19,11 @@ from p2p_labeldp.protocol.messages import Ask, GetManifest
 from p2p_labeldp.randomness import Stream
 
 
+def only_the_label_request(roster, *, me, randomness, selected):
+    """Replaces ``probes.draw`` to switch probes off."""
+    return [] if selected == me else [selected]
+
+
 class Watched:
     """Wraps a state machine and records its messages. It can ignore label requests for some time."""
 

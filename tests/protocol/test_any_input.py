@@ -273,7 +273,7 @@ def test_a_snapshot_includes_nested_state():
     for change in (
         lambda m: m.part.exchange._given.update({b"a": (b"b", b"c")}),
         lambda m: m.rng.random(),
-        lambda m: m.set_alarm("ask", 1.0),
+        lambda m: m.set_alarm("calls", 1.0),
         lambda m: m.directory.mates._refused.add(b"x"),
         lambda m: m._gossip._strangers._asked.add(b"x"),
         lambda m: m.ledger._releases.update({"x": []}),

@@ -14,7 +14,7 @@ from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.resampling import mate_index
 from p2p_labeldp.protocol.messages import Ask, GetRoster, Probe, Refusal
 from p2p_labeldp.protocol.peer import probes
-from protocol.scenes import Scene
+from protocol.scenes import Scene, only_the_label_request
 
 SIZE = 12
 PEER = 0
@@ -115,7 +115,7 @@ def a_study(study_of, seed):
 @pytest.fixture
 def no_probes(monkeypatch):
     """The defence switched off."""
-    monkeypatch.setattr(probes, "number_of_probes", lambda *_: 0)
+    monkeypatch.setattr(probes, "draw", only_the_label_request)
 
 
 @pytest.mark.parametrize("arrangement", ARRANGEMENTS)

@@ -13,8 +13,8 @@ from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.messages import Ask, Begin, GetManifest, Probe, RosterReply
-from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
+from p2p_labeldp.protocol.messages import Answer, Ask, Begin, GetManifest, Probe, RosterReply
+from p2p_labeldp.protocol.peer.probes import Calls
 from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from protocol.scenes import Scene
 
@@ -143,7 +143,7 @@ HELD_BACK = 5
 
 
 def seen(member, **changes):
-    """All messages but label requests, in a round in which peer 2 selects ``member``."""
+    """All messages but calls, in a round in which peer 2 selects ``member``. Of its calls, only the times count."""
     played = scene(sizes=(SIZES_OF_ONE,), own=partial(selecting, member), terms={"tolerated_loss": 0.2}, **changes)
     played.network._spread = 0.0  # all messages take equally long, so that one more does not delay others
     played.play()
@@ -151,8 +151,16 @@ def seen(member, **changes):
     return played, [
         (round(now, 6), sender, receiver, type(message), type(reply))
         for now, sender, receiver, message, reply in played.traffic
-        if not isinstance(message, Ask)
-    ]
+        if not isinstance(message, Ask | Probe)
+    ] + sorted(
+        {(round(now, 6), sender, b"", Probe, None) for now, sender, _, message, _ in first_calls(played.traffic)}
+    )
+
+
+def first_calls(traffic):
+    """The first label request or probe of each peer. Repetitions depend on who is called."""
+    calls = [one for one in traffic if isinstance(one[3], Ask | Probe)]
+    return {one[1]: one for one in reversed(calls)}.values()
 
 
 def test_no_sending_time_depends_on_the_selected_member():
@@ -168,14 +176,14 @@ def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_
 ):
     """Without the defence, a peer's exchange ends as soon as it holds an answer."""
     if not defence:
-        take = ExchangePhase._take_answer
+        take = Calls._take
 
-        def take_and_end(self, reply, reason, now):
-            take(self, reply, reason, now)
-            if self._peer.part is not None and self._peer.my.exchange.holding:
+        def take_and_end(self, member, reply, reason, now):
+            take(self, member, reply, reason, now)
+            if isinstance(reply, Answer):
                 self._peer.hasten_alarm("exchange", now)
 
-        monkeypatch.setattr(ExchangePhase, "_take_answer", take_and_end)
+        monkeypatch.setattr(Calls, "_take", take_and_end)
 
     def held_back(message, now):
         return isinstance(message, RosterReply) and now < first + seconds

@@ -17,10 +17,10 @@ from p2p_labeldp.protocol.messages import Ask, GetRoster, Refusal
 from p2p_labeldp.protocol.peer import peer as peers
 from p2p_labeldp.protocol.peer import probes
 from protocol.little_round import DEADLINES, MEMBERS, OPENED, address, back, committed, gathered, given, keys, roster
-from protocol.scenes import Scene
+from protocol.scenes import Scene, only_the_label_request
 
 REPORTED = (Outcome.REPORTED, None)
-LAST = DEADLINES.exchange - OPENED.manifest.gossip_period
+LAST = DEADLINES.exchange - 1.5  # calls are repeated each second, and none starts in the last half second
 
 
 @pytest.fixture
@@ -74,7 +74,7 @@ def test_a_peer_that_accepts_its_roster_while_all_can_repeat_their_requests_is_r
 
 
 @pytest.mark.parametrize(("now", "ready"), [(LAST, True), (LAST + 0.001, False)])
-def test_a_roster_is_too_late_within_one_repetition_before_the_deadline(now, ready):
+def test_a_roster_is_too_late_within_one_repetition_before_the_last_try(now, ready):
     hand = given(roster(), hand=gathered(), now=now)
     hand.run(DEADLINES.exchange)
     assert len(hand.persisted(Ready)) == ready
@@ -103,7 +103,8 @@ def stopped(*, since, until, hand=None):
     [
         (DEADLINES.exchange - QUARTER - 0.1, DEADLINES.exchange + 0.1, False),
         (DEADLINES.join + 4.0, DEADLINES.closing - 0.1, False),
-        (DEADLINES.join + 4.0, DEADLINES.exchange - 0.1, True),  # it answers now what came in meanwhile
+        (DEADLINES.join + 4.0, DEADLINES.exchange - 0.6, True),  # it answers now what came in meanwhile
+        (DEADLINES.join + 4.0, DEADLINES.exchange - 0.1, False),  # too late for its own calls
         (DEADLINES.exchange - QUARTER, DEADLINES.exchange + 3.0, True),  # all members had sent one request
     ],
 )
@@ -128,7 +129,7 @@ def test_neither_a_suspended_member_nor_the_peers_that_it_answered_report():
 def test_without_this_rule_some_peers_that_selected_a_suspended_member_report(monkeypatch):
     """Control. Probes are off too, because they also detect a suspension."""
     monkeypatch.setattr(peers.Part, "able", property(lambda _: True, lambda *_: None), raising=False)
-    monkeypatch.setattr(probes, "draw", lambda *_, **__: [])
+    monkeypatch.setattr(probes, "draw", only_the_label_request)
     mate, askers = reported_askers()
     assert mate == 1
     assert askers > 0

@@ -15,7 +15,7 @@ from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.admission import Admission, enrol
-from p2p_labeldp.protocol.manifest import Masking
+from p2p_labeldp.protocol.manifest import Deadlines, Masking
 from p2p_labeldp.protocol.messages import Contradiction
 from p2p_labeldp.protocol.peer import exchange_phase, join_phase, label_ledger, peer, policy
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
@@ -32,6 +32,7 @@ from protocol.peer import test_policy
 ENROLMENT, OTHER = keys(700), keys(701)
 LISTED = {"admission": Admission.ALLOWLIST, "enrolment_key": ENROLMENT.peer_id}
 MASKED = open_round(masking=Masking(colluding_share=0.05, one_group=True))
+HURRIED = open_round(study=False, deadlines=Deadlines(join=16.0, exchange=17.0, closing=32.0, report=40.0))
 PINNED = Policy(enrolment_key=ENROLMENT.peer_id)
 
 
@@ -84,6 +85,7 @@ REFUSED = {
         f"manifest: {why[:40]}": lambda label, terms=terms, own=own: joins(label, opened=open_round(**terms), **own)
         for why, terms, own in test_manifest.DISAGREEMENTS
     },
+    "a short exchange phase": lambda label: joins(label, opened=HURRIED, study=False),
     "open admission": lambda label: joins(label, policy=PINNED),
     "another enrolment key": lambda label: joins(
         label, opened=open_round(**{**LISTED, "enrolment_key": OTHER.peer_id}), policy=PINNED

@@ -10,6 +10,7 @@ from p2p_labeldp.protocol.messages import Answer, Ask, Digest, GetRoster, Push, 
 from p2p_labeldp.protocol.peer import resampling
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.peer import Peer, PeerState
+from p2p_labeldp.protocol.peer.probes import Calls
 from protocol.scenes import Scene
 
 REPORTED = (Outcome.REPORTED, None)
@@ -141,7 +142,7 @@ def late_answers(study):
 
     def deliver():
         victim = scene.peers[VICTIM]
-        victim._exchanging._take_answer(held_back[0], "", scene.network.now)
+        victim._exchanging._calls._take(victim.my.exchange.mate, held_back[0], "", scene.network.now)
 
     scene = Scene(study, tamper=tamper)
     scene.network.at(AFTER_EXCHANGE, deliver)
@@ -162,12 +163,14 @@ def test_an_answer_after_the_exchange_is_not_kept(tolerant):
 
 
 def test_without_the_check_of_phases_a_late_answer_is_kept_and_reported(tolerant, monkeypatch):
-    def any_time(self, reply, reason, now):
-        if isinstance(reply, Answer):
-            self._peer.my.exchange.take(reply)
-            self._peer.observe(Held(peer=self._peer.name, at=now))
+    take = Calls._take
 
-    monkeypatch.setattr(ExchangePhase, "_take_answer", any_time)
+    def any_time(self, member, reply, reason, now):
+        state, self._peer.state = self._peer.state, PeerState.EXCHANGING
+        take(self, member, reply, reason, now)
+        self._peer.state = state
+
+    monkeypatch.setattr(Calls, "_take", any_time)
     monkeypatch.setitem(resampling.TRANSITIONS, (resampling.Asking.EMPTY, "box"), resampling.Asking.HOLDING)
     scene = late_answers(tolerant)
     assert VICTIM in {fact.peer for fact in scene.facts(Held)}

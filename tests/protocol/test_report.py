@@ -150,7 +150,8 @@ def reporting(number=1):
     """A peer that has just sent its report."""
     hand = committed(number)
     hand.run(DEADLINES.join + 6.0)
-    hand.answer(hand.sent(Ask)[0], Answer(box(number)), DEADLINES.join + 6.0)
+    for send in hand.sent(Ask)[:1]:  # none if the peer selected itself
+        hand.answer(send, Answer(box(number)), DEADLINES.join + 6.0)
     hand.run(DEADLINES.exchange)
     ready = [
         keys(i).sign(KIND, msgspec.msgpack.encode(ReadyRecord(OPENED.round_id, ROSTER.digest, True)))

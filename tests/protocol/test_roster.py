@@ -89,7 +89,7 @@ def test_a_peer_accepts_a_valid_roster():
     assert hand.machine.state is PeerState.EXCHANGING
     assert [fact.size for fact in hand.facts(Committed)] == [5]
     hand.run(DEADLINES.exchange - 1)
-    assert len(hand.sent(Ask)) == 1
+    assert len({send.to for send in hand.sent(Ask)}) == 1
 
 
 def test_a_larger_flip_than_needed_is_accepted():

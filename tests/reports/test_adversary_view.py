@@ -122,8 +122,7 @@ def test_an_observer_sees_only_senders_receivers_and_sizes(study):
     facts = played(study)
     lines = seen(facts, "observer")
     assert {tuple(line) for line in lines} == {("saw", "at", "peer", "to", "sent", "received")}
-    selves = sum(asker == chosen for asker, chosen in asked(facts).items())
-    assert len(lines) == sum(isinstance(fact, Exchanged) for fact in facts) - selves
+    assert len(lines) == sum(isinstance(fact, Exchanged) for fact in facts)
     ask = next(one for one in of(seen(facts, MATES), "exchange") if one["about"] == "Ask")
     lengths = ask["sent"], ask["received"]
     assert {(one["peer"], one["to"]) for one in lines if (one["sent"], one["received"]) == lengths} == {

@@ -144,12 +144,14 @@ class ReadyRecords:
             me: Id of this peer.
             mate: Id of the member whose label it requested.
             holding: Whether that member answered.
-            silent: Probed members that did not reply. If one of them is ready, it answered others and not this peer.
+            silent: Called members that did not reply. If one of them is ready, it answered others and not this peer.
         """
-        if me not in self.records or any(member in self.records for member in silent):
+        if me not in self.records:
             return Reason.NOT_READY
         if not holding:
             return Reason.MATE_TIMEOUT
+        if any(member in self.records for member in silent):
+            return Reason.NOT_READY
         if mate is None or mate not in self.records:
             return Reason.MATE_NOT_READY
         if sum(entry.content.holding for entry in self.records) < self._roster.roster.holding_minimum:

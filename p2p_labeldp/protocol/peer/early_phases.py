@@ -34,6 +34,7 @@ from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.peer.timeouts import LEAST_TIMED_SECONDS, exchange_is_shorter
 from p2p_labeldp.protocol.stored_events import TimedBy
 
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
@@ -151,7 +152,8 @@ class EarlyPhases:
     def take_timetable(self, envelope: bytes, now: float) -> Message:
         """Verifies and adopts the learner's timetable, a set of earlier deadlines.
 
-        Refuses it if this peer has already selected a member, or too little of the exchange phase would remain.
+        Refuses it if this peer has already selected a member, or too little of the exchange phase would remain,
+        or that phase is too short (see ``timeouts``).
         """
         peer = self._peer
         if peer.timetable:
@@ -170,6 +172,8 @@ class EarlyPhases:
             return Refusal("malformed")
         if now > ends.exchange - LEAST_SECONDS:
             return Refusal("too_late")
+        if exchange_is_shorter(ends, LEAST_TIMED_SECONDS):
+            return Refusal("too_short")
         peer.persist(TimedBy(peer=peer.name, at=now, timetable=envelope))
         self.follow(envelope, ends)
         self._exchanging.begin(now)
@@ -185,7 +189,7 @@ class EarlyPhases:
         peer = self._peer
         peer.timetable, peer.deadlines = envelope, ends
         peer.my.closing.follow(envelope)
-        peer.my.able = peer.my.since <= ends.exchange - peer.repeat_seconds
+        peer.my.able = peer.my.since <= peer.able_until
         peer.clear_alarm(ALARM)
         peer.set_alarm("last quarter", self._exchanging.last_quarter)
         peer.set_alarm("exchange", ends.exchange)

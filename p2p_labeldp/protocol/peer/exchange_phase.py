@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from p2p_labeldp.events import Outcome, Reason
-from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
-from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Message, Probe, Refusal
-from p2p_labeldp.protocol.peer import probes
+from p2p_labeldp.protocol.messages import Answer, Ask, Done, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
-from p2p_labeldp.protocol.peer.probes import Probing
+from p2p_labeldp.protocol.peer.probes import Calls
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.peer.timeouts import SLOWEST_AGAIN
-from p2p_labeldp.protocol.stored_events import AnsweredWith, AskedFor, HeldBox, ReadyWith
+from p2p_labeldp.protocol.stored_events import AnsweredWith, ReadyWith, SealedFor
 
 ASK_SHARES = 0.5, 0.75  # part of the exchange phase in which peers send their first request; all have a roster by then
 CLOSING_TIMES = 0.8  # time for gossip about ready records, in multiples of the exchange phase of a timetable
@@ -30,7 +28,7 @@ class ExchangePhase:
         self._peer = peer
         self._gossip = gossip
         self._joining = joining
-        self._probing = Probing(peer)
+        self._calls = Calls(peer)
 
     @property
     def last_quarter(self) -> float:
@@ -58,44 +56,14 @@ class ExchangePhase:
         peer.set_alarm("first ask", max(now, first + (last - first) * peer.rng.random()))
 
     def on_first_ask(self, now: float) -> None:
-        """Sends the probes and the label request together. After a restart the answer may already be here."""
-        self._probing.begin(now)
-        if not self._peer.my.exchange.holding:
-            self.on_ask(now)
-
-    def on_probe(self, now: float) -> None:
-        """Repeats probes that brought no reply."""
-        self._probing.on_probe(now)
+        """Sends the label request and the probes."""
+        self._calls.begin(now)
 
     def on_ask(self, now: float) -> None:
-        """Sends the label request. The first call selects the member."""
-        peer, exchange = self._peer, self._peer.my.exchange
-        if exchange.mate is None:
-            mate = exchange.draw()
-            peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.name_of(mate), mate_id=mate))
-        assert exchange.mate is not None
-        entry = peer.directory.find(exchange.mate)
-        if entry is None:  # excluded in the meantime, so it counts as unreachable
-            peer.my.last_failure = Reason.MATE_UNREACHABLE
-            return
-        peer.send(address_of(entry), exchange.ask(), self._take_answer, now, peer.answer_by(now))
+        """Repeats the calls that have no final reply."""
+        self._calls.on_alarm(now)
 
-    def _take_answer(self, reply: AnyMessage | None, reason: str, now: float) -> None:
-        peer = self._peer
-        if peer.state is not PeerState.EXCHANGING:
-            return
-        match reply:
-            case Answer():
-                peer.my.exchange.take(reply)
-                peer.persist(HeldBox(peer=peer.name, at=now, box=reply.box))
-            case None:
-                failure = Reason.MATE_UNREACHABLE if reason == "unreachable" else Reason.MATE_TIMEOUT
-                peer.my.last_failure = failure
-                peer.again("ask", now, peer.deadlines.exchange)
-            case Refusal(retry=True):
-                peer.again("ask", now, peer.deadlines.exchange)
-            case _:
-                pass  # refused; the peer has no answer at the exchange deadline and abstains
+    on_probe = on_ask  # its name in version 0.1.0
 
     def _refusal(self, message: Ask | Probe, sender: bytes) -> Refusal | None:
         """Returns why this peer does not answer a label request of ``sender`` now, or None if it does."""
@@ -108,26 +76,32 @@ class ExchangePhase:
             return Refusal("too_late")
         return peer.my.exchange.refusal(sender, message.roster)
 
-    def reply_to_probe(self, message: Probe, sender: bytes) -> Message:
-        """Confirms a probe if this peer would now answer the sender's label request, and refuses it otherwise."""
-        return self._refusal(message, sender) or Done()
+    def reply(self, message: Ask | Probe, sender: bytes, now: float) -> Message:
+        """Answers a label request, confirms a probe, or refuses either.
 
-    def reply(self, message: Ask, sender: bytes, now: float) -> Message:
-        """Answers or refuses a label request."""
+        An answer is sealed and stored for both, so a probe is confirmed exactly when a request would be answered.
+        """
         refusal = self._refusal(message, sender)
         if refusal is not None:
             return refusal
         peer, exchange = self._peer, self._peer.my.exchange
+        peer.spend(now)
+        if isinstance(message, Probe):
+            if (box := exchange.prepare(sender)) is not None:
+                peer.persist(SealedFor(peer=peer.name, at=now, asker_id=sender, box=box))
+            return Done()
         first = not exchange.has_answered(sender)
         answer = exchange.answer(sender, message)
-        if isinstance(answer, Answer):
-            peer.spend(now)
-            if first:
-                asker, given = peer.name_of(sender), answer.box
-                peer.persist(
-                    AnsweredWith(peer=peer.name, at=now, asker=asker, asker_id=sender, ask_id=message.ask_id, box=given)
-                )
+        if first and isinstance(answer, Answer):
+            asker, given = peer.name_of(sender), answer.box
+            peer.persist(
+                AnsweredWith(peer=peer.name, at=now, asker=asker, asker_id=sender, ask_id=message.ask_id, box=given)
+            )
         return answer
+
+    def reply_to_probe(self, message: Probe, sender: bytes) -> Message:
+        """Returns the reply that ``reply`` would give to a probe, without its effects."""
+        return self._refusal(message, sender) or Done()
 
     def on_last_quarter(self, now: float) -> None:
         """Detects a suspended process. The timer is due when all members have sent their first label request.
@@ -148,13 +122,13 @@ class ExchangePhase:
                 peer.end(Outcome.UNREACHABLE, None, now)
             return
         peer.go("exchange deadline")
-        for alarm in ("first ask", "ask", probes.ALARM):
-            peer.clear_alarm(alarm)
+        peer.clear_alarm("first ask")
+        self._calls.end(min(now, peer.deadlines.exchange))
         exchange = peer.my.exchange
         exchange.deadline()
         # Spend the label even if no member requested it. Otherwise, joining the next round would reveal that.
         peer.spend(now)
-        if peer.my.able and self._probing.passed:
+        if peer.my.able and self._calls.passed:
             silent = tuple(peer.my.silent)
             peer.persist(ReadyWith(peer=peer.name, at=now, holding=exchange.holding, silent=silent))
             peer.my.closing.declare(holding=exchange.holding)

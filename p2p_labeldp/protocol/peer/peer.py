@@ -12,7 +12,7 @@ from typing import Any
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
-from p2p_labeldp.events import SHORT_ID, Event, Outcome, Reason, Rejected
+from p2p_labeldp.events import CALL, SHORT_ID, Event, Outcome, Reason, Rejected
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip import dissemination
@@ -182,8 +182,7 @@ class Peer(Participant):
             early_phases.RECORD_ALARM: self._early.send_record,
             early_phases.ALARM: self._early.on_ask,
             "first ask": self._exchanging.on_first_ask,
-            "ask": self._exchanging.on_ask,
-            probes.ALARM: self._exchanging.on_probe,
+            probes.ALARM: self._exchanging.on_ask,
             "last quarter": self._exchanging.on_last_quarter,
             "exchange": self._on_exchange_deadline,
             "closing": reporting.on_closing_deadline,
@@ -271,10 +270,8 @@ class Peer(Participant):
                 reply = self._gossip.reply_to_digest(message, sender, now)
             case Push():
                 reply = self._gossip.reply_to_push(message, now)
-            case Ask():
+            case Ask() | Probe():
                 reply = self._exchanging.reply(message, sender, now)
-            case Probe():
-                reply = self._exchanging.reply_to_probe(message, sender)
             case GetRoster():
                 reply = self._comparing.show(message)
             case RosterReply() | Refusal() if sender == self.learner.peer_id:
@@ -289,8 +286,8 @@ class Peer(Participant):
             case _:
                 reply = Refusal("not_for_a_peer")
         if isinstance(reply, Refusal) and not reply.retry:
-            about = f"{type(message).__name__} of {sender.hex()[:16]}: {reply.reason}"
-            self.observe(Rejected(peer=self.name, at=now, about=about))
+            refused = CALL if isinstance(message, Ask | Probe) else f"{type(message).__name__} of {sender.hex()[:16]}"
+            self.observe(Rejected(peer=self.name, at=now, about=f"{refused}: {reply.reason}"))
         return reply
 
     @property
@@ -376,8 +373,7 @@ class Peer(Participant):
             exchange=exchange,
             closing=ReadyRecords(roster=accepted, keys=self.keys),
             since=since,
-            able=since <= self.deadlines.exchange - self.repeat_seconds,
-            silent=probes.draw(accepted, me=self.keys.peer_id, randomness=self.randomness),
+            able=since <= self.able_until,
         )
         self.set_alarm("last quarter", self._exchanging.last_quarter)
         self._gossip.closing = self.part.closing
@@ -441,13 +437,14 @@ class Peer(Participant):
         self.my.exchange.resume(
             mate=None if past.asked is None else past.asked.mate_id,
             box=None if past.held is None else past.held.box,
-            given={answer.asker_id: (answer.ask_id, answer.box) for answer in past.answers},
+            given={sealed.asker_id: (b"", sealed.box) for sealed in past.sealed}
+            | {answer.asker_id: (answer.ask_id, answer.box) for answer in past.answers},
         )
         self.clear_alarm(dissemination.ALARM)
         if self._moved:
             self._announce(map(address_of, self.directory.mates), now)
         if past.ready is None and now <= self._exchanging.last_return:
-            self._begin(now)  # it also probes again, because the replies were not stored
+            self._begin(now)  # it repeats all calls, because the replies were not stored
         elif past.silent is None and past.reported is None:  # not ready, or its older version sent no probes
             self.spend(now)
             self.end(Outcome.ABSTAINED, Reason.CRASHED, now)

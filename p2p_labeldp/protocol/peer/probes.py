@@ -1,39 +1,54 @@
-"""Probes: a peer reports only if it could reach random members of its cluster in time.
+"""Calls of a peer: its label request and its probes, which the learner cannot tell apart by their success.
 
-A learner can set a peer's round clock wrong or send it the roster late. All other members then refuse that peer's label
-request, and the peer still answers itself, so a report would hold its own flipped label. A peer therefore probes a few
-other members. It draws them independently of the member that it selected, and from a random stream of its own. A member
-replies to a probe exactly when it would answer a label request. ``accounting.probes`` has the number of probes and what
-a learner can still gain.
+A learner can set a peer's round clock wrong or send rosters late, so that other members do not answer that peer. If the
+peer still reported, the report would hold its own flipped label. A peer therefore reports only if it could also reach a
+few random members, which it probes. ``accounting.probes`` has their number, k, and what a learner can still gain.
 
-    silent    probed members that have not replied
-    ready     the peer signs a ready record only if at most ``tolerated_silence`` members are silent
+Whom a peer calls, and when, must not depend on its selection:
+
+* It calls k + 1 different other members in random order. The selected member gets the label request, the others a
+  probe. A peer that selected itself probes one more member instead, the stand-in.
+* One timer sends and repeats all calls. No reply or failure moves it, and no reply is stored while a call is open.
+* A member does the same work for both kinds of call (``exchange_phase``).
+
+    silent    called members that have not confirmed their call
+    ready     the peer signs a ready record only if at most ``tolerated_silence`` of the k probed members are silent
     report    the peer reports only if no silent member has signed a ready record: that member answered others
 """
 
 from __future__ import annotations
 
+from functools import partial
+
 from p2p_labeldp.accounting.probes import number_of_probes, tolerated_silence
+from p2p_labeldp.events import Answered, Reason
 from p2p_labeldp.protocol.gossip.directory import address_of
-from p2p_labeldp.protocol.machine import Continuation
-from p2p_labeldp.protocol.messages import AnyMessage, Done, Probe, Refusal
+from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Probe, Refusal
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.roster import OpenedRoster
+from p2p_labeldp.protocol.stored_events import AskedFor, HeldBox
 from p2p_labeldp.randomness import Randomness, probes
 
-ALARM = "probe"
-REPEATS = 2  # probes that are sent while a label request waits for its answer: one lost message is not silence
+ALARM = "calls"
 
 
-def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness) -> list[bytes]:
-    """Draws the members that a peer probes. The same roster gives the same ones, also after a restart."""
+def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness, selected: bytes | None = None) -> list[bytes]:
+    """Draws the members that a peer calls. The same roster gives the same ones, also after a restart.
+
+    The first one is the ``selected`` member, or the stand-in if that is the peer itself or None. The others are a
+    uniform sample of the remaining members.
+    """
     others = [member for member in roster.members if member != me]
-    number = number_of_probes(len(roster.members), roster.roster.holding_minimum)
-    return probes(randomness, round_id=roster.roster.round_id, roster=roster.digest).sample(others, number)
+    number = min(number_of_probes(len(roster.members), roster.roster.holding_minimum) + 1, len(others))
+    called = probes(randomness, round_id=roster.roster.round_id, roster=roster.digest).sample(others, number)
+    if selected is None or selected == me:
+        return called
+    called.pop(called.index(selected) if selected in called else 0)
+    return [selected, *called]
 
 
-class Probing:
-    """Asks a few random members whether they would answer this peer's label request, and notes which confirm it.
+class Calls:
+    """Sends and repeats a peer's label request and probes, and notes which members confirm them.
 
     Args:
         peer: The peer in its exchange phase.
@@ -41,40 +56,85 @@ class Probing:
 
     def __init__(self, peer: Participant) -> None:
         self._peer = peer
-        self._due: dict[bytes, float] = {}  # when to send the next probe to a silent member, unless it replies before
+        self._probed: list[bytes] | None = None  # without the stand-in; None before the first calls
+        self._open: dict[bytes, Ask | Probe] = {}  # calls without a final reply, in the order of sending
+        self._answer: Answer | None = None  # of the selected member, until it is stored
 
     def begin(self, now: float) -> None:
-        """Sends the first probes. They go out with the first label request, and do not depend on its result."""
-        self._due = dict.fromkeys(self._peer.my.silent, now)
-        self.on_probe(now)
+        """Selects the member and sends all calls. A restarted peer repeats them all, even if it holds an answer."""
+        peer, roster, exchange = self._peer, self._peer.my.roster, self._peer.my.exchange
+        me = peer.keys.peer_id
+        if exchange.mate is None:
+            mate = exchange.draw()
+            peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.name_of(mate), mate_id=mate))
+        own = exchange.answer(me, exchange.ask())  # every peer seals it, so that a peer that needs it is no slower
+        if exchange.mate == me and isinstance(own, Answer):
+            self._answer = own
+        called = draw(roster, me=me, randomness=peer.randomness, selected=exchange.mate)
+        self._probed = called[1:]
+        peer.my.silent = sorted(called)
+        peer.rng.shuffle(peer.my.silent)
+        probe = Probe(roster.roster.round_id, roster.digest)
+        self._open = {member: exchange.ask() if member == exchange.mate else probe for member in peer.my.silent}
+        self.on_alarm(now)
 
-    def on_probe(self, now: float) -> None:
-        """Sends the probes that are due."""
+    def on_alarm(self, now: float) -> None:
+        """Sends each open call, unless it is too late for another try. Earlier tries can still be answered."""
         peer = self._peer
-        roster = peer.my.roster
-        for member in [member for member, at in self._due.items() if at <= now]:
-            self._due[member] = now + peer.patience / REPEATS
+        if now > peer.last_try:
+            return
+        for member, message in self._open.items():
             entry = peer.directory.find(member)
-            if entry is not None:  # otherwise it was excluded since, and stays silent
-                probe = Probe(roster.roster.round_id, roster.digest)
-                peer.send(address_of(entry), probe, self._reply_of(member), now, peer.answer_by(now))
-        if self._due:
-            peer.set_alarm(ALARM, min(self._due.values()))
+            if entry is None:  # excluded in the meantime, so it stays silent
+                self._failed(member, "unreachable")
+            else:
+                peer.send(address_of(entry), message, partial(self._take, member), now, peer.answer_by(now))
+        peer.set_alarm(ALARM, now + peer.between_tries)
 
-    def _reply_of(self, member: bytes) -> Continuation:
-        def take(reply: AnyMessage | None, _reason: str, _now: float) -> None:
-            peer = self._peer
-            if peer.state is not PeerState.EXCHANGING:
-                return
-            if reply == Done() and member in peer.my.silent:  # a member can reply to several probes
-                peer.my.silent.remove(member)
-            if reply == Done() or (isinstance(reply, Refusal) and not reply.retry):
-                self._due.pop(member, None)
+    on_probe = on_alarm  # its name in version 0.1.0
 
-        return take
+    def _take(self, member: bytes, reply: AnyMessage | None, reason: str, now: float) -> None:
+        peer = self._peer
+        if peer.state is not PeerState.EXCHANGING or member not in self._open:
+            return
+        if reply is None or (isinstance(reply, Refusal) and reply.retry):
+            self._failed(member, reason)
+            return
+        confirmation = Answer if isinstance(self._open.pop(member), Ask) else Done
+        if isinstance(reply, confirmation):
+            peer.my.silent.remove(member)
+            if isinstance(reply, Answer):
+                self._answer = reply
+        if not self._open:
+            self.end(now)
+
+    def _failed(self, member: bytes, reason: str) -> None:
+        part = self._peer.my
+        if member == part.exchange.mate:
+            part.last_failure = Reason.MATE_UNREACHABLE if reason == "unreachable" else Reason.MATE_TIMEOUT
+
+    def end(self, now: float) -> None:
+        """Stops the calls, and stores the answer if there is one.
+
+        Called when no call is open, and at the exchange deadline. An earlier write would delay the other replies by a
+        time that depends on the selection.
+        """
+        peer, exchange = self._peer, self._peer.my.exchange
+        peer.clear_alarm(ALARM)
+        answer, self._answer = self._answer, None
+        if answer is None or exchange.holding:
+            return
+        exchange.take(answer)
+        peer.spend(now)
+        peer.persist(HeldBox(peer=peer.name, at=now, box=answer.box))
+        if exchange.mate == peer.keys.peer_id:
+            peer.observe(Answered(peer=peer.name, at=now, asker=peer.name))
 
     @property
     def passed(self) -> bool:
         """Whether enough probed members have replied for this peer to sign its ready record."""
-        roster = self._peer.my.roster
-        return len(self._peer.my.silent) <= tolerated_silence(len(roster.members), roster.roster.holding_minimum)
+        if self._probed is None:
+            return False
+        part = self._peer.my
+        silent = sum(member in part.silent for member in self._probed)
+        return silent <= tolerated_silence(len(part.roster.members), part.roster.roster.holding_minimum)

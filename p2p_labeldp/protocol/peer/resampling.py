@@ -1,9 +1,10 @@
 """Label resampling at one peer (Algorithm 2): it flips its label once, answers requests and requests one label itself.
 
-*Answering.* The peer flips its label at the first request and gives every member the same flipped label. The answer is
+*Answering.* The peer flips its label once and gives every member the same flipped label. The answer is
 sealed for the learner and bound to the requesting member, so no other member can use it. The learner cannot tell whose
 label it opens: all answers have the same length and a new ephemeral key, and do not contain the answering peer. A
-repeated request gets the same bytes. A second request of the same member with another id is refused.
+repeated request gets the same bytes. A second request of the same member with another id is refused. An answer is
+also prepared for a member that only probes this peer.
 
 *Requesting.* The peer selects one member uniformly from the roster, possibly itself. It repeats the request until the
 member answers or the exchange ends. It never selects a second member: after a failure, the choice would not be uniform.
@@ -88,7 +89,7 @@ class Exchange:
         self._randomness = randomness
         self._round_key = round_key
         self._flipped = flipped
-        self._given: dict[bytes, tuple[bytes, bytes]] = {}  # member -> (id of its request, sealed label)
+        self._given: dict[bytes, tuple[bytes, bytes]] = {}  # member -> (id of its request or b"", sealed label)
 
     def _go(self, event: str) -> None:
         self.state = after(event, state=self.state, table=TRANSITIONS)
@@ -126,7 +127,7 @@ class Exchange:
 
     def has_answered(self, asker: bytes) -> bool:
         """Whether this peer has already answered the label request of ``asker``."""
-        return asker in self._given
+        return asker in self._given and bool(self._given[asker][0])
 
     def refusal(self, asker: bytes, roster: bytes) -> Refusal | None:
         """Returns a refusal if ``asker`` is not a member or names another roster's digest, otherwise None."""
@@ -141,13 +142,21 @@ class Exchange:
         refusal = self.refusal(asker, ask.roster)
         if refusal is not None:
             return refusal
-        if asker in self._given:
-            ask_id, box = self._given[asker]
-            return Answer(box) if ask_id == ask.ask_id else Refusal("second_ask")
-        info = answer_info(self._roster.roster.round_id, self._roster.digest, asker)
-        box = self._keys.seal(self._round_key, bytes([self.flip()]), info=info)
+        self.prepare(asker)
+        ask_id, box = self._given[asker]
+        if ask_id and ask_id != ask.ask_id:
+            return Refusal("second_ask")
         self._given[asker] = (ask.ask_id, box)
         return Answer(box)
+
+    def prepare(self, asker: bytes) -> bytes | None:
+        """Seals the flipped label for a member and returns it. Returns None if it was sealed before."""
+        if asker in self._given:
+            return None
+        info = answer_info(self._roster.roster.round_id, self._roster.digest, asker)
+        box = self._keys.seal(self._round_key, bytes([self.flip()]), info=info)
+        self._given[asker] = (b"", box)
+        return box
 
     def draw(self) -> bytes:
         """Selects a member uniformly from the roster, possibly the peer itself."""
@@ -181,6 +190,7 @@ class Exchange:
             mate: The selected member, if there was one.
             box: Its sealed label, if it had arrived.
             given: Request id and sealed label of each answer that was sent, by the id of the requesting member.
+                The request id is empty if the answer was only prepared.
         """
         if mate is not None:
             self._go("drawn")

@@ -43,6 +43,7 @@ from p2p_labeldp.protocol.stored_events import (
     JoinedAs,
     ReadyWith,
     ReportedAs,
+    SealedFor,
     TimedBy,
     TookList,
 )
@@ -65,10 +66,11 @@ class Past:
     reported: ReportedAs | None = None
     ended: EndedIn | Abandoned | None = None
     lists: list[TookList] = field(default_factory=list)
+    sealed: list[SealedFor] = field(default_factory=list)
 
     @property
     def silent(self) -> tuple[bytes, ...] | None:
-        """Probed members that had not replied when the peer signed its ready record; None if it is not known."""
+        """Called members that had not replied when the peer signed its ready record; None if it is not known."""
         return self.ready.silent if isinstance(self.ready, ReadyWith) else None
 
     @property
@@ -130,6 +132,8 @@ def _add(past: Past, event: Event) -> None:
             past.asked = event
         case AnsweredWith():
             past.answers.append(event)
+        case SealedFor():
+            past.sealed.append(event)
         case HeldBox():
             past.held = event
         case Ready():

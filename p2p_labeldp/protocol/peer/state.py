@@ -68,7 +68,7 @@ class Part:
     able: bool  # whether the peer could answer all label requests: it had its roster in time and was not suspended
     report: Report | None = None
     last_failure: Reason = Reason.MATE_TIMEOUT
-    silent: list[bytes] = field(default_factory=list)  # probed members that have not replied
+    silent: list[bytes] = field(default_factory=list)  # called members that have not confirmed their call
     since: float = 0.0  # when the roster was accepted
 
 

@@ -12,6 +12,7 @@ from p2p_labeldp.protocol.manifest import Deadlines
 
 ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
+REPEATS = 2  # tries of a call while the first one waits for its reply: one lost message is not silence
 # Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
 FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
 # Members of version 0.1.0 confirm a probe faster than they answer a label request, because only the answer is stored.
@@ -43,9 +44,24 @@ class RetryingMachine(StateMachine):
 
     @property
     def patience(self) -> float:
-        """Seconds after which a label request or probe without a reply is sent again."""
+        """Seconds for which a try of a label request or probe waits for its reply."""
         tries = TIMED_TRIES if self.timetable else ASK_TRIES
         return (self.deadlines.exchange - self.deadlines.join) / tries
+
+    @property
+    def between_tries(self) -> float:
+        """Seconds after which a label request or probe without a final reply is sent again."""
+        return self.patience / REPEATS
+
+    @property
+    def last_try(self) -> float:
+        """Time after which no label request or probe is sent."""
+        return self.deadlines.exchange - _MARGIN * self.patience
+
+    @property
+    def able_until(self) -> float:
+        """Latest time at which a peer can accept its roster and still get a try of every call to it."""
+        return min(self.deadlines.exchange - self.repeat_seconds, self.last_try - self.between_tries)
 
     def answer_by(self, now: float) -> float:
         """Returns until when a label request or probe that is sent ``now`` waits for its reply."""

@@ -107,7 +107,7 @@ def tells_who_asked_whom(fact: Event, learner: set[str]) -> bool:
             return True
         case Exchanged():  # a deployed learner records only its own
             return fact.peer != "learner" and fact.to not in learner
-        case Rejected():  # followed by the name of the requesting peer
-            return fact.about.startswith(f"{Ask.__name__} of ")
+        case Rejected():  # version 0.1.0 named the kind of call and its sender
+            return fact.about.startswith((events.CALL, f"{Ask.__name__} of "))
         case _:
             return False

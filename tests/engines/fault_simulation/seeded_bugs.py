@@ -2,11 +2,12 @@
 
 import random
 
+import msgspec
+
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import report, roster
 from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.learner.collector import Collector
-from p2p_labeldp.protocol.messages import Ask
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
@@ -57,9 +58,11 @@ def second_mate_on_retry(patch):
     on_ask, coins = ExchangePhase.on_ask, random.Random(1)
 
     def again(self, now):
-        exchange = self._peer.my.exchange
-        if exchange.mate is not None:
+        exchange, calls = self._peer.my.exchange, self._calls._open
+        if calls.pop(exchange.mate, None):
             exchange.mate = coins.choice(exchange._roster.members)
+            calls[exchange.mate] = exchange.ask()
+            self._peer.my.silent.append(exchange.mate)
         on_ask(self, now)
 
     patch.setattr(ExchangePhase, "on_ask", again)
@@ -70,7 +73,7 @@ def old_round_accepted(patch):
     reply = ExchangePhase.reply
 
     def any_round(self, message, sender, now):
-        return reply(self, Ask(self._peer.opened.round_id, message.roster, message.ask_id), sender, now)
+        return reply(self, msgspec.structs.replace(message, round_id=self._peer.opened.round_id), sender, now)
 
     patch.setattr(ExchangePhase, "reply", any_round)
 

@@ -132,6 +132,7 @@ def test_a_peer_follows_the_timetable_and_its_ready_record_names_it():
         (signed(opened=open_round(quorum=4)), NOW, "malformed"),
         (signed(msgspec.structs.replace(ENDS, report=DEADLINES.report + 1)), NOW, "malformed"),
         (Begin(b"no timetable"), NOW, "malformed"),
+        (signed(msgspec.structs.replace(ENDS, join=ENDS.exchange - 0.79)), NOW, "too_short"),
         (signed(), ENDS.exchange - 0.4, "too_late"),
         (signed(), DEADLINES.exchange - 0.1, "too_late"),
     ],

@@ -7,7 +7,7 @@ from protocol.little_exchange import ROSTER, ask, expected_flip, opened_box
 from protocol.little_round import DEADLINES, OPENED, address, committed, gathered, keys, peer, record
 
 from p2p_labeldp.errors import LocalProtocolError
-from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Held, Outcome, Ready, Reason
+from p2p_labeldp.events import Answered, Asked, Ended, Flipped, Held, Outcome, Reason
 from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Probe, Refusal
 from p2p_labeldp.protocol.peer.peer import PeerState
@@ -17,11 +17,12 @@ NOW = DEADLINES.join + 3.5
 
 
 def drawn(mate, **changes):
-    """Returns a peer 1 that has selected ``mate`` and just sent its label request."""
+    """Returns a peer 1 that has selected ``mate`` and just sent its calls."""
     for seed in range(200):
         hand = committed(seed=seed, **changes)
-        hand.run(DEADLINES.join + 6.0)
-        if hand.sent(Ask) and hand.sent(Ask)[0].to == address(mate):
+        while not hand.persisted(Asked):
+            hand.run(hand.machine.wake_at())
+        if hand.persisted(Asked)[0].mate == mate:
             return hand
     raise AssertionError("no seed draws this mate")
 
@@ -86,25 +87,13 @@ def test_label_requests_are_answered_only_in_the_exchange_phase():
         assert hand.receive(ask(asker), keys(asker).peer_id, DEADLINES.exchange + 0.1) == Refusal("too_late")
 
 
-def test_a_peer_that_selects_itself_sends_the_same_request():
-    hand = drawn(1)
-    send = hand.sent(Ask)[0]
-    assert send.to == address(1)
-    assert hand.facts(Held) == []  # not before its own answer has come back to it
-    reply = hand.receive(send.message, keys(1).peer_id, NOW + 3)
-    assert [fact.asker for fact in hand.persisted(Answered)] == [1]
-    hand.answer(send, reply, NOW + 3.1)
-    assert len(hand.facts(Held)) == 1
+def test_a_peer_that_selects_itself_calls_as_many_members_and_takes_its_own_answer():
+    hand, other = drawn(1), drawn(3)
+    assert not hand.sent(Ask)
+    assert len(hand.sent(Probe)) == len(other.sent(Probe)) + len(other.sent(Ask)) == 4
+    assert [fact.asker for fact in hand.facts(Answered)] == [1]
+    assert len(hand.persisted(Held)) == 1
     assert opened_box(hand.machine.my.exchange.box, 1) == bytes([hand.persisted(Flipped)[0].flipped_label])
-
-
-def test_a_request_to_oneself_can_fail_like_any_other():
-    hand = drawn(1)
-    hand.fail(hand.sent(Ask)[0], "timeout", NOW + 5)
-    hand.run(DEADLINES.closing)
-    assert {send.to for send in hand.sent(Ask)} == {address(1)}
-    assert [fact.holding for fact in hand.persisted(Ready)] == [False]
-    assert hand.end == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
 
 
 @pytest.mark.parametrize(
@@ -119,7 +108,7 @@ def test_after_a_failure_only_the_same_member_is_asked_again(reason, expected):
             failed += 1
         now = hand.machine.wake_at()
         hand.run(now)
-    assert failed > 3
+    assert failed > 1
     assert {send.to for send in hand.sent(Ask)} == {address(3)}
     assert len({send.message.ask_id for send in hand.sent(Ask)}) == 1
     assert [fact.mate for fact in hand.persisted(Asked)] == [3]
@@ -129,7 +118,7 @@ def test_after_a_failure_only_the_same_member_is_asked_again(reason, expected):
 @pytest.mark.parametrize("reply", [Refusal("second_ask"), Refusal("not_in_roster"), Done()])
 def test_a_finally_refused_request_is_not_repeated(reply):
     hand = drawn(3)
-    hand.answer(hand.sent(Ask)[0], reply, NOW + 5)
+    hand.answer(hand.sent(Ask)[0], reply, hand.persisted(Asked)[0].at)
     hand.run(DEADLINES.closing)
     assert len(hand.sent(Ask)) == 1
     assert hand.end == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
@@ -150,13 +139,14 @@ def test_an_excluded_selected_member_is_not_replaced():
         hand = committed(seed=seed)
         hand.tell(record(3, port=7001), now=NOW)
         hand.run(DEADLINES.closing)
-        if not hand.sent(Ask):
+        if hand.persisted(Asked)[0].mate_id == keys(3).peer_id:
             struck.append(hand)
         else:
             assert address(3) not in {send.to for send in hand.sent(Ask)}
     assert struck
     for hand in struck:
         assert len(hand.persisted(Asked)) == 1
+        assert not hand.sent(Ask)
         assert hand.end == (Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)
 
 

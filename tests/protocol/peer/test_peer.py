@@ -63,7 +63,7 @@ def tolerant(study_of):
 def test_without_faults_all_peers_report_and_each_asks_one_member(study_of):
     scene = Scene(study_of()).play()
     assert scene.ends() == dict.fromkeys(range(80), REPORTED)
-    assert asked(scene) == {peer: {mate} for peer, mate in scene.mates().items()}
+    assert asked(scene) == {peer: {mate} for peer, mate in scene.mates().items() if mate != peer}
     assert len(scene.facts(Answered)) == len(scene.facts(Accepted)) == 80
     assert scene.facts(Flipped) == []  # kept by its peer
 
@@ -120,7 +120,7 @@ def test_if_only_one_member_answers_no_peer_reports(study_of):
     scene = Scene(study, deaf=deaf).play()
     assert set(scene.ends()) == set(range(20))
     reasons = collections.Counter(reason for _, reason in scene.ends().values())
-    holding = len(askers_of(scene, hearing))
+    holding = sum(mate in (peer, hearing) for peer, mate in scene.mates().items())
     assert reasons == {Reason.MATE_TIMEOUT: 20 - holding, Reason.TOO_FEW_HOLDING: holding}
     assert scene.facts(Accepted) == []
     assert holding > 1  # a peer that selected the answering member held an answer, but did not report it
@@ -152,7 +152,7 @@ def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(st
     assert abstained == {i for i, mate in scene.mates().items() if mate < 3 and i >= 3}
     assert {ends[i] for i in range(3, 60) if i not in abstained} == {REPORTED}
     assert len(abstained) >= 2
-    assert asked(scene) == {peer: {mate} for peer, mate in usual.mates().items()}  # no peer selected a second member
+    assert asked(scene) == {peer: {mate} for peer, mate in usual.mates().items() if mate != peer}  # no second member
 
 
 def test_all_peers_abstain_below_the_holding_minimum(study_of):

@@ -61,7 +61,7 @@ def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view):
         hand = wanting(control)
         assert hand.machine.state is PeerState.EXCHANGING
         hand.run(DEADLINES.exchange - 1)
-        assert len(hand.sent(Ask)) == 1
+        assert len({send.to for send in hand.sent(Ask)}) == 1
         assert not hand.facts(Rejected)
 
 

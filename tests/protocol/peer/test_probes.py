@@ -1,4 +1,4 @@
-"""Probes of a peer: which members get one, when they reply, and the outcome after too few replies."""
+"""Calls of a peer: which members get one and when, how they reply, and the outcome after too few replies."""
 
 import msgspec
 import pytest
@@ -18,11 +18,11 @@ from protocol.little_round import (
 )
 
 from p2p_labeldp import randomness
-from p2p_labeldp.events import Ended, Outcome, Ready, Reason
+from p2p_labeldp.events import Answered, Ended, Held, Outcome, Ready, Reason, Rejected
 from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Done, Offer, Probe, Push, Refusal, Topic
 from p2p_labeldp.protocol.peer import probes
-from p2p_labeldp.protocol.stored_events import ReadyWith
+from p2p_labeldp.protocol.stored_events import ReadyWith, SealedFor, exported
 
 MANY = tuple(range(1, 13))
 ROSTER = open_roster(roster(MANY))
@@ -57,11 +57,55 @@ def test_a_peer_probes_five_other_members_together_with_its_label_request():
     assert address(1) not in probed(hand)
 
 
-def test_the_probed_members_are_uniform_and_do_not_depend_on_the_label_or_the_selected_member():
-    drawn = [probes.draw(ROSTER, me=ids([1])[0], randomness=randomness.replay(seed, 1)) for seed in range(2000)]
-    counts = [sum(member in five for five in drawn) for member in ROSTER.members[1:]]
-    # Each count is Bin(2000, 5/11), standard deviation 22: the probability that one of 11 is off by 130 is below 1e-7.
-    assert all(abs(count - 2000 * 5 / 11) < 130 for count in counts)
+@pytest.mark.parametrize("selected", [1, 7])
+def test_the_probed_members_are_uniform_among_those_that_get_no_label_request(selected):
+    me, mate = ids([1, selected])
+    drawn = [probes.draw(ROSTER, me=me, randomness=randomness.replay(seed, 1), selected=mate) for seed in range(2000)]
+    assert all(len(set(called) - {me}) == len(called) == 6 for called in drawn)
+    assert selected == 1 or {called[0] for called in drawn} == {mate}
+    others = [member for member in ROSTER.members if member not in (me, mate)]
+    counts = [sum(member in called[1:] for called in drawn) for member in others]
+    # Each count is binomial, with a standard deviation of 22: one of 11 is off by 130 with probability below 1e-7.
+    assert all(abs(count - 2000 * 5 / len(others)) < 130 for count in counts)
+
+
+def test_the_label_request_has_a_uniform_place_among_the_calls():
+    places = []
+    for seed in range(120):
+        hand = committed(members=MANY, seed=seed)
+        hand.run(DEADLINES.join + 6.0)
+        places += [place for place, send in enumerate(hand.sent(Ask | Probe)[:6]) if isinstance(send.message, Ask)]
+    # Each count is Bin(120, 11/72): one of six is below 4 with probability under 1e-4.
+    assert min(map(places.count, range(6))) >= 4
+
+
+def test_all_calls_are_repeated_together_and_none_starts_just_before_the_deadline():
+    hand = committed(members=MANY)
+    hand.silent = [address(member) for member in MANY]
+    tries = {}
+    while (now := hand.machine.wake_at()) < DEADLINES.exchange:
+        before = len(hand.sent(Ask | Probe))
+        hand.run(now)
+        if sent := hand.sent(Ask | Probe)[before:]:
+            tries[now] = [(send.to, send.message) for send in sent]
+            assert len({send.timeout for send in sent}) == 1
+            hand.fail(hand.sent(Ask)[-1], "unreachable", now)  # must not bring the next label request forward
+    assert len(tries) > 1
+    assert all(one == tries[min(tries)] for one in tries.values())
+    assert DEADLINES.exchange - 1.5 < max(tries) <= DEADLINES.exchange - 0.5
+
+
+def test_the_answer_is_stored_only_when_no_call_is_open():
+    hand = committed(members=MANY)
+    hand.silent = [address(FIVE[0])]
+    hand.run(DEADLINES.join + 6.0)
+    hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
+    assert not hand.persisted(Held)
+    hand.answer(next(send for send in hand.sent(Probe) if send.to in hand.silent), Done(), DEADLINES.join + 6.1)
+    assert [fact.at for fact in hand.persisted(Held)] == [DEADLINES.join + 6.1]
+
+
+def test_a_deployed_peer_draws_the_same_members_for_the_same_roster_only():
     secret = randomness.Secret(b"s" * 32)
     of_roster = {"round_id": ROSTER.roster.round_id, "roster": ROSTER.digest}
     assert secret.probes(**of_roster).random() == secret.probes(**of_roster).random()
@@ -99,10 +143,37 @@ def test_a_member_replies_to_a_probe_exactly_when_it_would_answer_a_label_reques
     assert replied == (Done() if isinstance(asked, Answer) else asked)
 
 
-def test_a_probe_does_not_release_the_label():
+PROBE = Probe(OPENED.round_id, open_roster().digest)
+
+
+def test_a_member_stores_as_much_for_a_probe_as_for_a_label_request_but_logs_no_answer():
+    probed_member, asked_member = committed(), committed()
+    assert probed_member.receive(PROBE, keys(2).peer_id, NOW) == Done()
+    asked_member.receive(ask(2), keys(2).peer_id, NOW)
+    assert len(probed_member.persisted(object)) == len(asked_member.persisted(object))
+    assert exported(probed_member.persisted(SealedFor)[0]) is None
+    assert not probed_member.facts(Answered)
+
+
+@pytest.mark.parametrize("restart", [False, True])
+def test_a_member_answers_an_older_peer_that_sends_it_both_a_probe_and_its_label_request(restart):
     hand = committed()
-    assert hand.receive(Probe(OPENED.round_id, open_roster().digest), keys(2).peer_id, NOW) == Done()
-    assert hand.label_is_untouched
+    hand.receive(PROBE, keys(2).peer_id, NOW)
+    (sealed,) = hand.persisted(SealedFor)
+    hand = back(hand, NOW) if restart else hand
+    assert hand.receive(ask(2), keys(2).peer_id, NOW) == Answer(sealed.box)
+    assert hand.receive(PROBE, keys(2).peer_id, NOW) == Done()
+    other = msgspec.structs.replace(ask(2), ask_id=b"x" * 16)
+    assert hand.receive(other, keys(2).peer_id, NOW) == Refusal("second_ask")
+    assert [fact.asker for fact in hand.persisted(Answered)] == [2]
+
+
+def test_the_log_of_a_refused_call_names_neither_its_kind_nor_its_sender():
+    hand = committed()
+    hand.run(DEADLINES.exchange)
+    for sender, call in ((2, PROBE), (3, ask(3))):
+        hand.receive(call, keys(sender).peer_id, DEADLINES.exchange)
+    assert [fact.about for fact in hand.facts(Rejected)] == ["label request or probe: too_late"] * 2
 
 
 @pytest.mark.parametrize(("silent", "ready"), [(0, True), (1, True), (2, False), (5, False)])
@@ -134,7 +205,7 @@ def test_a_peer_does_not_report_if_a_silent_member_is_ready_after_all():
         assert [(ended.outcome, ended.reason) for ended in hand.persisted(Ended)] == expected
 
 
-def test_a_restarted_peer_probes_the_same_members_again_also_if_it_holds_an_answer():
+def test_a_restarted_peer_calls_the_same_members_again_also_if_it_holds_an_answer():
     hand = committed(members=MANY)
     hand.run(DEADLINES.join + 6.0)
     hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
@@ -142,7 +213,7 @@ def test_a_restarted_peer_probes_the_same_members_again_also_if_it_holds_an_answ
     again.silent = [address(member) for member in FIVE[:2]]
     again.run(DEADLINES.exchange)
     assert probed(again) == probed(hand)
-    assert not again.sent(Ask)
+    assert {send.to for send in again.sent(Ask)} == {hand.sent(Ask)[0].to}
     assert not again.persisted(Ready)
 
 
