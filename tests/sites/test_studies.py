@@ -61,7 +61,7 @@ def test_tables_give_a_result_that_verifies_and_outlasts_a_full_disk(monkeypatch
     assert main(["predict", "heart", "public.csv"]) == 0
     assert main(["report", "heart", "--out", "heart.html"]) == 0
     assert "If relay and learner work together" in Path("heart.html").read_text()
-    assert "learner and a relay" in Path("heart.html").read_text()
+    assert "Learner and a relay" in Path("heart.html").read_text()
     views = {
         one["view"]: one["epsilon"]
         for one in json.loads(Path("heart/guarantee.json").read_text())["statement"]["views"]

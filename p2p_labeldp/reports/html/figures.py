@@ -62,10 +62,10 @@ def by_size(run: SavedRun, *, key: str) -> str:
     everyone = [(cluster.size, cluster.local_epsilon) for cluster in clusters]
     series = [Series(name="learner alone", style="learner", points=alone, line=False)]
     if any(math.isfinite(value) for _, value in everyone):
-        series.append(Series(name="learner with everyone", style="local", points=everyone, line=False))
+        series.append(Series(name="local epsilon", style="local", points=everyone, line=False))
     curve = privacy_curves.by_size(run)
-    description = f"Epsilon of each cluster against its size. {_range('Against the learner alone', alone)}"
-    description += f" {_range('Against the learner with everyone', everyone)}" if len(series) > 1 else ""
+    description = f"Epsilon of each cluster against its size. {_range('Against the learner alone it', alone)}"
+    description += f" {_range('The local epsilon', everyone)}" if len(series) > 1 else ""
     if curve:
         series.append(Series(name="same flip probability, other sizes", style="other", points=curve))
         description += (
@@ -89,7 +89,7 @@ def profile(run: SavedRun, found: Profile, *, key: str) -> str:
     if found.learner:
         series.insert(0, Series(name="learner alone", style="learner", points=_visible(found.learner)))
     if found.local:
-        series.append(Series(name="learner with everyone", style="local", points=_visible(found.local)))
+        series.append(Series(name="own flip only", style="local", points=_visible(found.local)))
     description = f"Each ε has its own δ. Cluster {cluster.id} ({cluster.size:,} members) has the weakest guarantee:"
     description += (
         f" ε = {markup.epsilon(cluster.epsilon)} with δ = {markup.delta(cluster.delta)}. Lower curves are better."
@@ -117,7 +117,7 @@ def measured(bands: Sequence[Band], *, key: str) -> str:
     series = [
         Series(name="exact", style="learner", points=[(band.cluster_size, band.exact) for band in bands]),
         Series(name="measured", style="measured", points=[(b.cluster_size, b.measured) for b in bands], line=False),
-        Series(name="learner with everyone", style="local", points=[(b.cluster_size, b.local) for b in bands]),
+        Series(name="local epsilon", style="local", points=[(b.cluster_size, b.local) for b in bands]),
     ]
     return markup.figure(
         svg_charts.curves(series, x_log=True, x_label=SIZE, y_label="epsilon"),
@@ -174,4 +174,4 @@ def _visible(curve: Iterable[tuple[float, float]]) -> list[tuple[float, float]]:
 def _range(who: str, points: Sequence[tuple[float, float]]) -> str:
     values = [value for _, value in points if math.isfinite(value)]
     low, high = places_up(min(values, default=math.inf)), places_up(max(values, default=math.inf))
-    return f"{who} it is {high}." if low == high else f"{who} it is between {low} and {high}."
+    return f"{who} is {high}." if low == high else f"{who} is between {low} and {high}."

@@ -14,13 +14,9 @@ from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results.saved_run import SavedRun
 
-_INTRODUCTION = (
-    "<p>A <strong>label</strong> is the private fact about a person, for example a diagnosis. This page says how"
-    " much each party can learn about a person's label from a round. It has totals only. It shows no person's"
-    " label, and not who received whose label.</p>"
-)
 _FOOTER = (
-    "<footer><p>Guarantees are calculated for the worst case and rounded up. The method is described by Esfandiari,"
+    "<footer><p>This page has totals only. It shows no person's label, and not who received whose label.</p>"
+    "<p>Guarantees are calculated for the worst case and rounded up. The method is described by Esfandiari,"
     " Mirrokni, Syed and Vassilvitskii, <cite>Label differential privacy via clustering</cite> (arXiv 2110.02159)."
     " This page describes a run. It does not decide whether the protection is sufficient.</p></footer>"
 )
@@ -34,7 +30,7 @@ def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
         measured: Epsilons that the command ``measure`` saved for each run; may be empty.
     """
     title = "Label privacy report: " + ", ".join(run.name for run in runs)
-    parts = [f"<h1>{escape(title)}</h1>", _INTRODUCTION]
+    parts = [f"<h1>{escape(title)}</h1>"]
     if len(runs) > 1:
         parts.append(run_comparison.comparison(runs))
     for number, (run, bands) in enumerate(zip(runs, measured, strict=True), start=1):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from p2p_labeldp.reports import result_warnings
+from p2p_labeldp.reports import result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup, sections
 from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.saved_run import SavedRun
@@ -15,16 +15,17 @@ TRUSTED = {"cluster_rr": "a curator", "permute": "none; a shuffler has the chang
 
 def comparison(runs: Sequence[SavedRun]) -> str:
     """Returns a table with one column for each run, and a figure of their accuracies."""
-    by_view = [{view.view: view for view in run.result.views} for run in runs]
-
-    def stated(view: str) -> list[str]:
-        found = [views.get(view) for views in by_view]
-        return [
-            "-" if one is None else f"{markup.epsilon(one.epsilon)} at δ {markup.delta(one.delta)}" for one in found
-        ]
-
+    guarantees: dict[str, list[str]] = {}  # by the name of the adversary, since one view can mean several
+    for column, run in enumerate(runs):
+        for one in summary.protections(run.result):
+            stated = f"{markup.epsilon(one.guarantee.epsilon)} at δ {markup.delta(one.guarantee.delta)}"
+            guarantees.setdefault(one.adversary, ["-"] * len(runs))[column] = stated
     sizes = [[cluster.size for cluster in run.result.clusters] for run in runs]
     rows = [
+        ("Model", *("-" if run.result.verdict is None else run.result.verdict.usefulness.value for run in runs)),
+        ("Accuracy", *(_shown(run.result.accuracy) for run in runs)),
+        ("Known seed (not private)", *("yes" if run.result.study else "no" for run in runs)),
+        *((f"ε, {adversary}", *stated) for adversary, stated in guarantees.items()),
         ("Data", *(run.data for run in runs)),
         ("Mechanism", *(run.mechanism.replace("_", " ") for run in runs)),
         ("Trusted with true labels", *(TRUSTED.get(run.mechanism, "none") for run in runs)),
@@ -33,11 +34,6 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         ("Clusters", *(f"{len(of):,}" for of in sizes)),
         ("Smallest cluster", *(f"{min(of):,}" if of else "-" for of in sizes)),
         ("Label changed", *(sections.flips(run.result.clusters).split(",")[0] for run in runs)),
-        ("ε, learner alone", *stated("learner")),
-        ("ε, learner with one other", *stated("learner+1")),
-        ("ε, learner with everyone", *stated("learner+all")),
-        ("Accuracy", *(_shown(run.result.accuracy) for run in runs)),
-        ("Known seed (not private)", *("yes" if run.result.study else "no" for run in runs)),
         ("Warnings", *(str(len(result_warnings.due(run.result))) for run in runs)),
     ]
     dots = [

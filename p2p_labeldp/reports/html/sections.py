@@ -7,13 +7,12 @@ from collections.abc import Mapping, Sequence
 from html import escape
 from pathlib import PurePath
 
-from p2p_labeldp.reports import explanations, result_warnings
+from p2p_labeldp.reports import explanations, result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.reports.rounding import digits_up
 from p2p_labeldp.results import privacy_curves
-from p2p_labeldp.results.ordered_views import ordered
-from p2p_labeldp.results.result import ClusterResult, ViewResult
+from p2p_labeldp.results.result import ClusterResult
 from p2p_labeldp.results.saved_run import RESAMPLING, SavedRun
 
 NBSP = "\N{NO-BREAK SPACE}"
@@ -57,10 +56,16 @@ NOT_PROTECTED = (
     "The guarantee requires that the software runs as published, that each participant's key stays secret, and that the"
     " encryption is not broken.",
 )
+_TERMS = (
+    "A <strong>label</strong> is the private fact about a person, such as a diagnosis. The <strong>learner</strong>"
+    " trains the model. <strong>Epsilon</strong> limits what a party can learn about one label: below 1 is usually"
+    " called strong, and above 5 weak. <strong>Delta</strong> is a small probability that is added to this limit. All"
+    " other data about a person are public."
+)
 
 
 def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> str:
-    """Returns the HTML that describes one run: warnings, guarantees, accuracy, clusters and settings.
+    """Returns the HTML that describes one run: its answer, then warnings, guarantees, accuracy, clusters and settings.
 
     Args:
         run: The run.
@@ -70,10 +75,11 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
     """
     level = 3 if headed else 2
     blocks = [
+        ("Summary", _summary(run, key)),
         ("Warnings", _warnings(run)),
         ("The run", _overview(run)),
         ("Who can learn what", _views(run)),
-        ("Accuracy of the model", _accuracy(run, key)),
+        ("Accuracy of the model", _accuracy(run)),
         ("How the round went", _round_history(run, key)),
         ("Clusters", _clusters(run, key)),
         ("The guarantee as curves", _guarantee(run, key)),
@@ -83,6 +89,23 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
     parts = [f"<h2>Run {escape(run.name)}</h2>"] if headed else []
     parts += [f"<h{level}>{name}</h{level}>\n{body}" for name, body in blocks if body]
     return f'<section id="{key}">\n' + "\n".join(parts) + "\n</section>"
+
+
+def _summary(run: SavedRun, key: str) -> str:
+    """Answers whether the model is of use and how private it is, with one figure."""
+    result = run.result
+    verdict, _, reason = summary.usefulness(result).partition(": ")
+    use = f"<p><strong>{escape(verdict)}{':' if reason else ''}</strong> {escape(reason)}</p>"
+    sentences = [escape(sentence).replace("e-", f"e{markup.HYPHEN}") for sentence in summary.privacy(result)]
+    if result.study:
+        sentences.insert(0, f"<strong>Not private:</strong> anyone who knows seed {result.seed} can undo the noise.")
+    privacy = "".join(f"<p>{sentence}</p>" for sentence in sentences)
+    kind = "unprotected" if result.study or not _has_guarantee(run) else "protected"
+    return (
+        f'<dl class="answers"><div><dt>Is the model of use?</dt><dd>{use}</dd></div>'
+        f'<div class="{kind}"><dt>How private are the labels?</dt><dd>{privacy}</dd></div></dl>'
+        f'<p class="terms">{_TERMS}</p>{_accuracy_figure(run, key) or _epsilon_figure(run, key)}'
+    )
 
 
 def _warnings(run: SavedRun) -> str:
@@ -135,22 +158,16 @@ def _views(run: SavedRun) -> str:
         " probability that is added. It should be far below 1 divided by the number of participants.</p>"
     )
     rows = []
-    for view in ordered(run.result.views):
-        name, sees = explanations.who(view.view, run.mechanism)
-        rows.append(
-            (name, f"{sees} {explanations.promise(view)}", markup.epsilon(view.epsilon), markup.delta(view.delta))
-        )
+    for one in summary.protections(run.result):
+        view, name = one.guarantee, one.adversary[0].upper() + one.adversary[1:]
+        epsilon = f"{markup.epsilon(view.epsilon)} ({one.method})"
+        rows.append((name, f"{one.sees} {explanations.promise(view)}", epsilon, markup.delta(view.delta)))
     table = markup.table(("Party", "What it sees and can learn", "ε at most", "δ"), rows, caption="Who can learn what")
-    methods = "".join(f"<li>{escape(_method(view, run.mechanism))}</li>" for view in run.result.views)
     outside = "".join(f"<li>{escape(line)}</li>" for line in NOT_PROTECTED)
     return (
-        f"{intro}{table}<p><strong>Methods</strong></p><ul>{methods}</ul>"
+        f"{intro}{table}"
         f"<p><strong>What is not protected, and what the guarantee requires</strong></p><ul>{outside}</ul>"
     )
-
-
-def _method(view: ViewResult, mechanism: str) -> str:
-    return f"{explanations.who(view.view, mechanism)[0]}: {view.method}"
 
 
 def _round_history(run: SavedRun, key: str) -> str:
@@ -188,7 +205,7 @@ def _clusters(run: SavedRun, key: str) -> str:
         )
         for cluster in clusters[:MOST_ROWS]
     ]
-    heads = ("Cluster", "Members", "Label changed", "ε, learner alone", "δ", "ε, learner with everyone")
+    heads = ("Cluster", "Members", "Label changed", "ε, learner alone", "δ", "Local ε")
     left_out = len(clusters) - len(rows)
     caption = "Clusters, smallest first" + (f"; {left_out:,} larger ones are not shown" if left_out else "")
     about = "In a larger cluster, a report can have the label of more members."
@@ -201,10 +218,17 @@ def _clusters(run: SavedRun, key: str) -> str:
     )
 
 
+def _has_guarantee(run: SavedRun) -> bool:
+    return any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters)
+
+
+def _epsilon_figure(run: SavedRun, key: str) -> str:
+    return figures.by_size(run, key=key) if _has_guarantee(run) else ""
+
+
 def _guarantee(run: SavedRun, key: str) -> str:
-    if not any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters):
-        return ""
-    if run.mechanism == "masked_feature_sums":  # its result has one (epsilon, delta), which gives only a loose curve
+    # The result of masked feature sums has one (epsilon, delta), which gives only a loose curve.
+    if not _has_guarantee(run) or run.mechanism == "masked_feature_sums":
         return ""
     found = privacy_curves.profile(run)
     everyone = dict(found.local)
@@ -216,9 +240,10 @@ def _guarantee(run: SavedRun, key: str) -> str:
         )
         for at, delta in found.learner[::3]
     ]
-    numbers = markup.table(("ε", "δ, learner alone", "δ, learner with everyone"), rows, caption="Points of the curves")
+    numbers = markup.table(("ε", "δ, learner alone", "δ, own flip only"), rows, caption="Points of the curves")
     details = f"<details><summary>The curves as numbers</summary>{numbers}</details>" if rows else ""
-    return figures.by_size(run, key=key) + figures.profile(run, found, key=key) + details
+    by_size = "" if run.result.accuracy.private is None else _epsilon_figure(run, key)  # otherwise the summary has it
+    return by_size + figures.profile(run, found, key=key) + details
 
 
 def _measured(bands: Sequence[Band], key: str) -> str:
@@ -234,39 +259,38 @@ def _measured(bands: Sequence[Band], key: str) -> str:
         )
         for b in bands
     ]
-    heads = ("Members", "ε, measured (at least)", "ε, exact (at most)", "ε, learner with everyone")
+    heads = ("Members", "ε, measured (at least)", "ε, exact (at most)", "Local ε")
     return figures.measured(bands, key=key) + markup.table(heads, rows, caption="Measured and exact")
 
 
-def _accuracy(run: SavedRun, key: str) -> str:
+def _accuracy_figure(run: SavedRun, key: str) -> str:
+    """Draws the model's accuracy beside its baselines. Returns an empty text if no accuracy was measured."""
+    accuracy, verdict = run.result.accuracy, run.result.verdict
+    if accuracy.private is None:
+        return ""
+    majority = accuracy.majority
+    if verdict is not None:  # the baseline that the verdict names; a run without a seed has no other
+        rows = {one.label: one.rows for one in verdict.classes}
+        majority = rows[verdict.commonest] / sum(rows.values())
+    shares = {"this model": accuracy.private, "without privacy": accuracy.non_private, "most frequent label": majority}
+    lines = [figures.dot(name, share, accuracy.held_out) for name, share in shares.items() if share is not None]
+    return figures.accuracy(lines, intervals=accuracy.held_out is not None, key=key)
+
+
+def _accuracy(run: SavedRun) -> str:
     accuracy = run.result.accuracy
-    lines = [
-        figures.dot(name, value, accuracy.held_out)
-        for name, value in (
-            ("trained on the reports", accuracy.private),
-            ("trained on true labels", accuracy.non_private),
-            ("most frequent label", accuracy.majority),
-        )
-        if value is not None
-    ]
-    if accuracy.held_out == 0:
-        return "<p>Accuracy was not measured: no rows were held out.</p>"
-    if not lines:
-        return "<p>No model was trained: there were no reports.</p>"
+    if accuracy.private is None:  # the summary says why
+        return ""
     rows = "an unknown number of" if accuracy.held_out is None else f"{accuracy.held_out:,}"
     others = (
-        " The other two values are for comparison. They were calculated from true labels and are not protected either."
+        " The accuracy without privacy was calculated from all true labels, and is not protected either."
         if accuracy.non_private is not None
         else ""
     )
     return (
-        _verdict(run)
-        + figures.accuracy(lines, intervals=accuracy.held_out is not None, key=key)
-        + (
-            f'<p class="held-out">Accuracy was measured on the true labels of {rows} held-out rows.'
-            f" <strong>These labels are not protected</strong>: a published accuracy reveals something about"
-            f" them.{others}</p>"
-        )
+        f'{_verdict(run)}<p class="held-out">Accuracy was measured on the true labels of {rows} held-out rows.'
+        f" <strong>These labels are not protected</strong>: a published accuracy reveals something about"
+        f" them.{others}</p>"
     )
 
 
@@ -278,18 +302,10 @@ def _verdict(run: SavedRun) -> str:
         (one.label, f"{one.found} of {one.rows}", f"{one.rows if one.label == verdict.commonest else 0} of {one.rows}")
         for one in verdict.classes
     ]
-    low, high = verdict.interval
     advice = "".join(f"<li>{escape(text)}</li>" for text in verdict.advice)
-    return (
-        f'<p class="verdict"><strong>{escape(verdict.sentence)}.</strong> The accuracy is between {100 * low:.0f} and'
-        f" {100 * high:.0f} % (95 % confidence).</p>"
-        + (f"<p>What would help:</p><ul>{advice}</ul>" if advice else "")
-        + markup.table(
-            ("Held-out rows", "Found by the model", f"Found by always predicting {verdict.commonest}"),
-            rows,
-            caption="Rows found of each class",
-        )
-    )
+    heads = ("Held-out rows", "Correct", f"Correct by always predicting {verdict.commonest!r}")
+    table = markup.table(heads, rows, caption="Correct predictions for each class")
+    return table + (f"<p>What would help:</p><ul>{advice}</ul>" if advice else "")
 
 
 def _setting(section: str, name: str, value: object) -> str:

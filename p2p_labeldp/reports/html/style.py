@@ -14,6 +14,11 @@ main { max-width: 56rem; margin: 0 auto; padding: 1.5rem 1rem 3rem; }
 h1 { font-size: 1.7rem; line-height: 1.25; } h2 { font-size: 1.3rem; margin-top: 2.2rem; }
 h3 { font-size: 1.1rem; margin-top: 1.8rem; }
 h1, h2, h3, summary { overflow-wrap: anywhere; }
+.answers { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: .8rem; margin: 0; }
+.answers > div { border: 1px solid var(--rule); border-radius: .4rem; padding: .7rem 1rem; overflow-wrap: anywhere; }
+.answers .unprotected { background: var(--note); border: 2px solid var(--edge); }
+.answers dt { font-size: 1.1rem; font-weight: 600; } .answers dd { margin: 0; } .answers p { margin: .4rem 0 0; }
+.terms { color: var(--soft); font-size: .95em; }
 .warnings { list-style: none; padding: 0; }
 .warning { background: var(--note); border-left: .35rem solid var(--edge); margin: .5rem 0; padding: .5rem .8rem; }
 .table { overflow-x: auto; margin: 1rem 0; }
@@ -37,9 +42,12 @@ svg .mark.learner { fill: var(--learner); } svg .mark.local { fill: var(--local)
 svg .mark.other { fill: var(--other); } svg .mark.measured { fill: var(--measured); }
 code { overflow-wrap: anywhere; } footer { border-top: 1px solid var(--rule); margin-top: 2.5rem; color: var(--soft); }
 @media screen and (max-width: 40rem) { th, td { padding-right: .5rem; } table { font-size: .9rem; }
-  figure { overflow-x: auto; } svg { min-width: 34rem; } figcaption { position: sticky; left: 0; } }
+  figure { overflow-x: auto; } svg { min-width: 34rem; } figcaption { position: sticky; left: 0; }
+  svg[id$="-accuracy"] { min-width: 0; } svg[id$="-accuracy"] text { font-size: 18px; }
+  svg[id$="-accuracy"] text:not([text-anchor]) { display: none; } }
 @media print { @page { margin: 16mm; } body { font-size: 10pt; } main { max-width: none; padding: 0; }
-  h1, h2, h3, caption { break-after: avoid; } section + section { break-before: page; }
-  figcaption { font-size: 9.5pt; } figure, tr, .warning { break-inside: avoid; } .table { overflow: visible; }
-  .warning, svg * { print-color-adjust: exact; -webkit-print-color-adjust: exact; } }
+  h1, h2, h3, caption, p:has(+ ul) { break-after: avoid; } section + section { break-before: page; }
+  figcaption { font-size: 9.5pt; } figure, tr, .warning, .answers { break-inside: avoid; }
+  .table { overflow: visible; }
+  .warning, .unprotected, svg * { print-color-adjust: exact; -webkit-print-color-adjust: exact; } }
 """

@@ -10,13 +10,17 @@ from reports.runs import IDS, PRIVATE, changed, cluster, facts, kept, view
 from scipy.stats import binomtest
 
 from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.reports import explanations, result_warnings
 from p2p_labeldp.reports.html import figures, page
 from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.plots import Band
+from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results.result import Accuracy, ReportedLabel
 from p2p_labeldp.results.saved_run import add_up
+from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict
 
+MASKED = MaskedCounts.calibrated(num_classes=2, epsilon=1.0, tolerated_loss=0.05, colluding_share=0.05)
 VOID = {"meta", "link", "br", "img", "input"}
 SHAPES = {"line", "rect", "circle", "polyline", "svg", "text"}
 
@@ -97,6 +101,52 @@ def test_headings_never_skip_a_level():
         assert levels[0] == 1
         assert levels.count(1) == 1
         assert all(after - before <= 1 for before, after in pairwise(levels))
+
+
+def beginning(run):
+    """Returns the page up to its warnings."""
+    return rendered(run).partition("<main>")[2].partition("<h2>Warnings</h2>")[0]
+
+
+def test_the_page_begins_with_the_verdict_both_epsilons_and_one_figure():
+    hits = [ClassHits(label="<a>", rows=30, found=28), ClassHits(label="b", rows=20, found=17)]
+    verdict = Verdict(
+        usefulness=Usefulness.USEFUL,
+        sentence="useful at this epsilon: better than '<a>'",
+        classes=hits,
+        commonest="<a>",
+        interval=(0.8, 0.95),
+        advice=[],
+    )
+    views = [view("learner", 0.3, 1e-4), view("learner+all", 1.5), view("mates", 0.0)]
+    text = beginning(kept(changed(verdict=verdict, views=views)))
+    assert "The model is useful at this epsilon:</strong> better than &#x27;&lt;a&gt;" in text
+    assert "learner alone is 0.300 at delta 1.00e" in text
+    assert "whatever all others do, is 1.500 at delta 0." in text
+    assert text.count("<figure>") == 1
+    assert "most frequent label 0.600" in text
+    assert "unprotected" not in text
+
+
+def test_the_summary_of_a_seeded_run_says_that_it_is_not_private_before_any_epsilon():
+    text = beginning(kept(changed(seed=7)))
+    assert text.index('class="unprotected"') < text.index("Not private") < text.index("would be 0.300")
+    assert " is 0.300" not in text
+
+
+def test_without_held_out_rows_the_summary_says_so_and_draws_epsilon():
+    run = kept(changed(accuracy=Accuracy(private=None, non_private=None, majority=None, held_out=0)))
+    assert "no rows were held out" in beginning(run)
+    assert 'id="r1-by-size"' in beginning(run)
+    assert rendered(run).count('id="r1-by-size"') == 1
+
+
+def test_the_comparison_keeps_a_malicious_member_apart_from_one_that_follows_the_protocol():
+    masked = masked_rounds.views(MASKED, [MASKED.group(20)])
+    exchanged = [view("learner", 0.3), view("learner+1", 0.4), view("mates", 0.0)]
+    text = page.render([kept(changed(views=masked)), kept(changed(views=exchanged))], [(), ()])
+    assert "ε, learner and 1 malicious member</th><td>1.000 at δ 0</td><td>-</td>" in text
+    assert "ε, learner and 1 member that follows the protocol</th><td>-</td><td>0.401" in text
 
 
 def test_a_run_without_problems_has_no_warning():
