@@ -28,14 +28,13 @@ from p2p_labeldp.results.statement.event_summary import tells_who_asked_whom
 
 def keep(done: Run, directory: RunDirectory) -> None:
     """Writes all files of a run."""
+    result, noisy, config = done.result, done.noisy, done.config
+    model = {} if done.reading is None or done.model is None else saved_model.files(done.model, noisy, done.reading)
 
     def more(digest: str) -> dict[str, str | bytes]:
-        stated = statement.files(digest, result=done.result, config=done.config, noisy=done.noisy, basis=done.basis)
-        if done.reading is None or done.model is None:
-            return {**stated}
-        return {**stated, **saved_model.files(done.model, done.noisy, done.reading)}
+        return model | statement.files(digest, result=result, config=config, noisy=noisy, basis=done.basis, model=model)
 
-    directory.write(result=done.result, facts=done.facts, noisy=done.noisy, config=done.config, more=more)
+    directory.write(result=result, facts=done.facts, noisy=noisy, config=config, more=more)
 
 
 _VERSIONED = ("numpy", "scipy", "scikit-learn", "networkx", "msgspec", "cryptography", "pynacl", "aiohttp")

@@ -1,0 +1,95 @@
+"""``verify`` covers the model, the other files of a run, and all releases of a peer's label."""
+
+import json
+import os
+import shutil
+
+import pytest
+from protocol.deployed_rounds import SUM, Round
+
+from p2p_labeldp.cli import main
+
+
+@pytest.fixture(scope="module")
+def kept(tmp_path_factory):
+    played = Round()
+    played.play()
+    return played.save(tmp_path_factory.mktemp("runs") / "one")
+
+
+@pytest.fixture
+def run(kept, tmp_path):
+    return shutil.copytree(kept, tmp_path / "one")
+
+
+@pytest.fixture
+def verified(capsys):
+    def verified(*arguments):
+        capsys.readouterr()
+        status = main(["verify", *map(str, arguments), "--json"])
+        verdict = json.loads(capsys.readouterr().out)
+        assert status == (not verdict["holds"])
+        return verdict | {check["check"]: (check["status"], check["text"]) for check in verdict["checks"]}
+
+    return verified
+
+
+@pytest.mark.parametrize("name", ["model.npz", "columns.json"])
+def test_a_changed_file_of_the_model_fails(run, verified, name):
+    assert verified(run)["model"][0] == "ok"
+    (run / name).write_bytes((run / name).read_bytes() + b" ")
+    assert verified(run)["model"] == ("failed", f"{name} differs from the file that the statement was created from")
+
+
+def test_the_digest_of_the_model_is_signed(run, verified):
+    document = json.loads((run / "guarantee.json").read_text())
+    del document["statement"]["model"]
+    (run / "guarantee.json").write_text(json.dumps(document))
+    assert verified(run)["signature"][0] == "failed"
+
+
+def test_a_model_that_is_missing_is_not_checked_and_one_that_is_a_pipe_fails(run, verified):
+    assert verified(run / "guarantee.json")["model"][0] == "not checked"
+    (run / "model.npz").unlink()
+    assert verified(run)["model"] == ("not checked", "the directory has no model.npz")
+    os.mkfifo(run / "model.npz")
+    assert verified(run)["model"] == ("failed", "model.npz cannot be read: Not a regular file")
+
+
+def test_files_that_no_check_reads_are_named(run, verified):
+    assert "other files" not in verified(run)
+    (run / "report.html").touch()
+    assert verified(run)["other files"] == ("not checked", "the statement does not cover report.html")
+
+
+@pytest.mark.parametrize(
+    ("options", "private"), [("", True), ("--seed 1", False), ("--set mechanism.flip_probability=0", False)]
+)
+def test_a_run_with_a_seed_or_without_noise_holds_but_is_not_private(tmp_path, verified, options, private):
+    table, out = tmp_path / "table.csv", tmp_path / "run"
+    table.write_text("weight,ill\n" + "".join(f"{row * 37 % 101}.5,{row % 2}\n" for row in range(60)))
+    arguments = ["run", str(table), "--label", "ill", "--engine", "population", "--quiet", "--out", str(out)]
+    assert main([*arguments, *options.split()]) == 0
+    verdict = verified(out)
+    assert (verdict["holds"], verdict["private"]) == (True, private)
+
+
+@pytest.mark.parametrize(
+    ("earlier", "total"),
+    [([], None), ([{}], "2 releases"), ([{}, SUM | {"target_epsilon": 0.5}], "3 releases")],
+)
+def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verified, earlier, total):
+    state = tmp_path / "state"
+    for terms in (*earlier, {}):
+        played = Round(**terms)
+        assert played.play(state, another_roster=True, label_budget=10.0) == "reported"
+    verdict = verified(played.save(tmp_path / "run"), "--receipt", state)
+    local = json.loads((tmp_path / "run" / "result.json").read_text())["clusters"][0]["local_epsilon"]
+    status, text = verdict["own receipt"]
+    assert status == "ok"
+    if total is None:
+        assert f"epsilon 1 at 0.111 against this learner alone; local epsilon {local:.6g} at 0 against the" in text
+    else:
+        summed = sum(terms.get("target_epsilon", 0.0) for terms in earlier)
+        assert f"{total} of this label, in total: epsilon {local + summed:.6g} at 0 against their learners" in text
+        assert "epsilon 1 " not in text
