@@ -146,6 +146,7 @@ class ExchangePhase:
         peer = self._peer
         peer.go("exchange deadline")
         peer.clear_alarm("exchange")
+        self._calls.draw()
         peer.my.exchange.deadline()
         peer.my.closing.declare(holding=holding)
         self._spread_ready_records(now)

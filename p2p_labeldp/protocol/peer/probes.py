@@ -13,7 +13,8 @@ Whom a peer calls, and when, must not depend on its selection:
 
     silent    called members that have not confirmed their call
     ready     the peer signs a ready record only if at most ``tolerated_silence`` of the k probed members are silent
-    report    the peer reports only if no silent member has signed a ready record: that member answered others
+    report    the peer reports only if no silent member has signed a ready record: that member answered others.
+              And at most ``tolerated_silence`` probed members may lack a ready record: their labels are in no report
 """
 
 from __future__ import annotations
@@ -47,6 +48,11 @@ def draw(roster: OpenedRoster, *, me: bytes, randomness: Randomness, selected: b
     return [selected, *called]
 
 
+def few_enough(roster: OpenedRoster, missing: int) -> bool:
+    """Whether a peer can go on although ``missing`` of its probed members are silent or not ready."""
+    return missing <= tolerated_silence(len(roster.members), roster.roster.holding_minimum)
+
+
 class Calls:
     """Sends and repeats a peer's label request and probes, and notes which members confirm them.
 
@@ -56,7 +62,6 @@ class Calls:
 
     def __init__(self, peer: Participant) -> None:
         self._peer = peer
-        self._probed: list[bytes] | None = None  # without the stand-in; None before the first calls
         self._open: dict[bytes, Ask | Probe] = {}  # calls without a final reply, in the order of sending
         self._answer: Answer | None = None  # of the selected member, until it is stored
 
@@ -70,13 +75,18 @@ class Calls:
         own = exchange.answer(me, exchange.ask())  # every peer seals it, so that a peer that needs it is no slower
         if exchange.mate == me and isinstance(own, Answer):
             self._answer = own
-        called = draw(roster, me=me, randomness=peer.randomness, selected=exchange.mate)
-        self._probed = called[1:]
-        peer.my.silent = sorted(called)
+        peer.my.silent = sorted(self.draw())
         peer.rng.shuffle(peer.my.silent)
         probe = Probe(roster.roster.round_id, roster.digest)
         self._open = {member: exchange.ask() if member == exchange.mate else probe for member in peer.my.silent}
         self.on_alarm(now)
+
+    def draw(self) -> list[bytes]:
+        """Returns the members to call, and notes which of them count as probed."""
+        peer, part = self._peer, self._peer.my
+        called = draw(part.roster, me=peer.keys.peer_id, randomness=peer.randomness, selected=part.exchange.mate)
+        part.probed = called[1:]
+        return called
 
     def on_alarm(self, now: float) -> None:
         """Sends each open call, unless it is too late for another try. Earlier tries can still be answered."""
@@ -133,8 +143,5 @@ class Calls:
     @property
     def passed(self) -> bool:
         """Whether enough probed members have replied for this peer to sign its ready record."""
-        if self._probed is None:
-            return False
         part = self._peer.my
-        silent = sum(member in part.silent for member in self._probed)
-        return silent <= tolerated_silence(len(part.roster.members), part.roster.roster.holding_minimum)
+        return part.probed is not None and few_enough(part.roster, sum(one in part.silent for one in part.probed))

@@ -8,6 +8,7 @@ from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal, Report
+from p2p_labeldp.protocol.peer import probes
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.stored_events import Cleared, ReportedAs
 
@@ -41,6 +42,9 @@ class ReportPhase:
         reason = peer.my.closing.verdict(
             me=peer.keys.peer_id, mate=exchange.mate, holding=exchange.holding, silent=peer.my.silent
         )
+        not_ready = sum(member not in peer.my.closing.records for member in peer.my.probed or ())
+        if reason is None and not probes.few_enough(peer.my.roster, not_ready):
+            reason = Reason.NOT_READY
         if reason is not None:
             peer.end(Outcome.ABSTAINED, peer.my.last_failure if reason is Reason.MATE_TIMEOUT else reason, now)
             return

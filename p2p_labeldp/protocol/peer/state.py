@@ -70,6 +70,7 @@ class Part:
     last_failure: Reason = Reason.MATE_TIMEOUT
     silent: list[bytes] = field(default_factory=list)  # called members that have not confirmed their call
     since: float = 0.0  # when the roster was accepted
+    probed: list[bytes] | None = None  # without the stand-in; None before the first calls
 
 
 class Participant(RetryingMachine):

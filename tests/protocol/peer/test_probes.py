@@ -14,6 +14,7 @@ from protocol.little_round import (
     ids,
     keys,
     open_roster,
+    open_round,
     roster,
 )
 
@@ -203,6 +204,25 @@ def test_a_peer_does_not_report_if_a_silent_member_is_ready_after_all():
         hand = told(exchanging(silent), MANY[1:])
         hand.run(DEADLINES.closing)
         assert [(ended.outcome, ended.reason) for ended in hand.persisted(Ended)] == expected
+
+
+@pytest.mark.parametrize("restart", [False, True])
+@pytest.mark.parametrize(("late", "reports"), [(2, True), (3, False)])
+def test_probed_members_that_reply_but_are_not_ready_count_like_silent_ones(late, reports, restart, monkeypatch):
+    """Three of twelve members may be missing. As in a large cluster, a peer tolerates fewer among its probes."""
+    monkeypatch.setattr(probes, "tolerated_silence", lambda *_: 2)
+    opened = open_round(tolerated_loss=0.25)
+    hand = committed(members=MANY, opened=opened)
+    hand.run(DEADLINES.join + 6.0)
+    hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
+    hand.run(DEADLINES.exchange)
+    not_ready = [number for number in MANY if address(number) in probed(hand)][:late]
+    hand = back(hand, DEADLINES.exchange + 0.5, opened=opened) if restart else hand
+    record = msgspec.msgpack.encode(ReadyRecord(opened.round_id, hand.machine.my.roster.digest, True))
+    records = tuple(keys(number).sign(KIND, record) for number in MANY[1:] if number not in not_ready)
+    hand.receive(Push(opened.round_id, Topic.CLOSING, records), keys(2).peer_id, DEADLINES.exchange + 1.0)
+    hand.run(DEADLINES.closing)
+    assert [ended.reason for ended in hand.persisted(Ended)] == ([] if reports else [Reason.NOT_READY])
 
 
 def test_a_restarted_peer_calls_the_same_members_again_also_if_it_holds_an_answer():
