@@ -71,6 +71,13 @@ def spent(label, **changes):
     return test_ledger.six(label=label, ledger=Ledger([test_ledger.release(**changes)]))
 
 
+def after_a_sum(label):
+    """The flip alone is within the limit on the local epsilon, but not together with an earlier masked sum."""
+    terms = {"epsilon": 1.0, "local_epsilon": 9.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
+    entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **terms)
+    return given(signed(), label=label, ledger=Ledger([entry], budget=100.0), policy=Policy(local_epsilon=10.0))
+
+
 def summed(label, opened):
     """The label was in the masked sum of the round ``MASKED``."""
     terms = {"epsilon": 1.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
@@ -86,6 +93,7 @@ REFUSED = {
         for why, terms, own in test_manifest.DISAGREEMENTS
     },
     "a short exchange phase": lambda label: joins(label, opened=HURRIED, study=False),
+    "a limit for all releases": after_a_sum,
     "open admission": lambda label: joins(label, policy=PINNED),
     "another enrolment key": lambda label: joins(
         label, opened=open_round(**{**LISTED, "enrolment_key": OTHER.peer_id}), policy=PINNED
