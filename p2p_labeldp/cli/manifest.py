@@ -100,6 +100,7 @@ def create(
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.experiment import config_checks
     from p2p_labeldp.protocol import manifest as manifests
 
     keys = keys_in(key)
@@ -107,6 +108,7 @@ def create(
     for name in (out, secret_file):
         if Path(name).exists():
             raise ConfigurationError(f"{name!r} exists already; choose a new file", field="--out")
+    config_checks.deployable(chosen)
     prepared = experiment.prepare(chosen, engine="processes", seed=None)
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)

@@ -17,6 +17,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
@@ -166,6 +167,7 @@ def make(
         raise ConfigurationError(
             "given, but `deploy` creates no enrolments for its peers; remove this setting", field="policy.enrolment_key"
         )
+    config_checks.deployable(chosen)
     prepared = experiment.prepare(chosen, engine="processes", seed=None)
     study, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import math
+
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import randomized_response
+from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results import central_mechanisms
 
 ENGINES = ("processes", "virtual", "population")
@@ -46,6 +49,16 @@ def supported(config: Config, engine: str) -> None:
                 "limit or change --engine",
                 field=f"policy.{name}",
             )
+
+
+def deployable(config: Config) -> None:
+    """Refuses an exchange phase that deployed peers would refuse."""
+    seconds = config.exchange.deadlines.exchange
+    if config.mechanism.kind == central_mechanisms.RESAMPLING and (seconds or math.inf) < LEAST_EXCHANGE_SECONDS:
+        raise ConfigurationError(
+            f"{seconds:g} given; deployed peers need {LEAST_EXCHANGE_SECONDS:g} seconds or more",
+            field="exchange.deadlines.exchange",
+        )
 
 
 def shareable(config: Config, own: UserTable | None, seed: int | None) -> None:

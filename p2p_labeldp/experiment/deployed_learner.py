@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Event, Outcome, SumEnded, Traffic
-from p2p_labeldp.experiment import preparation, run_round, training
+from p2p_labeldp.experiment import config_checks, preparation, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import Progress, Silence
 from p2p_labeldp.experiment.running import Run, versions
@@ -50,6 +50,8 @@ def learn(
     keys, proposal = setup.keys, setup.proposal
     opened_at: float | None = None
     resumed = learner.in_a_round(setup.store)
+    if not resumed:
+        config_checks.deployable(config)
     if proposal is not None and not resumed:
         opened_at = learner.check_proposal(proposal, terms=terms, keys=keys).opened  # before it listens
     events: list[Event] = []

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from altering import altered
+from free_ports import free_ports
 
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.cli import main
@@ -268,3 +269,18 @@ def test_impossible_limit_is_named_by_its_option(made, capsys, arguments, text):
 def test_help_has_an_example(capsys, command):
     assert main(["manifest", *command, "--help"]) == 0
     assert f"    p2p-labeldp manifest {' '.join(command)}".rstrip() in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "manifest create breast-cancer --key {key} --out {new}",
+        "learner breast-cancer --listen 127.0.0.1:{port} --out {new}",
+        "deploy compose breast-cancer --peers 60 --out {new}",
+    ],
+)
+def test_an_exchange_phase_that_peers_would_refuse_is_refused_by_its_key(command, made, tmp_path, capsys):
+    words = command.format(key=made[0] / "learner.key", new=tmp_path / "new", port=free_ports(1)[0]).split()
+    assert main([*words, "--set", "exchange.deadlines.exchange=1.5"]) == 2
+    assert "exchange.deadlines.exchange: 1.5 given; deployed peers need 1.6" in capsys.readouterr().err
+    assert not (tmp_path / "new").exists()
