@@ -289,7 +289,10 @@ class Exchanged(Event, frozen=True, tag=True):
 
 
 class Traffic(Event, frozen=True, tag=True):
-    """Number and size of all signed messages that a process sent in the round, in bytes including headers."""
+    """Number and size of all signed messages that a process sent in the round, in bytes of their bodies.
+
+    A local run without a seed saves one such event, under the learner's name, with the total of all processes.
+    """
 
     messages: int
     bytes: int

@@ -15,7 +15,7 @@ from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Event, Exchanged, Opened
+from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
 from p2p_labeldp.experiment import preparation, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import Progress, Release, Silence
@@ -176,15 +176,22 @@ class _Shareable:
     """The events of a run, except those that reveal which member each peer asked.
 
     Such events would link a report to the owner of its label. The saved run would then guarantee the local epsilon
-    only. Events about the learner's own requests are kept.
+    only. Events about the learner's own requests are kept. Of the traffic only the total is kept, because the bytes of
+    one peer depend on whom it called.
     """
 
     facts: Iterable[Event]
 
     def __iter__(self) -> Iterator[Event]:
         learner: set[str] | None = None
+        traffic: list[Traffic] = []
         for event in self.facts:
             if learner is None and isinstance(event, Exchanged):  # the only event whose meaning depends on the learner
                 learner = {other.id for other in self.facts if isinstance(other, Opened)}
-            if not tells_who_asked_whom(event, learner or set()):
+            if isinstance(event, Traffic):
+                traffic.append(event)
+            elif not tells_who_asked_whom(event, learner or set()):
                 yield event
+        if traffic:
+            messages, size = sum(one.messages for one in traffic), sum(one.bytes for one in traffic)
+            yield Traffic(peer="learner", messages=messages, bytes=size)

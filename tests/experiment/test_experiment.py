@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp import config, experiment
+from p2p_labeldp import config, events, experiment
 from p2p_labeldp.accounting import shuffle
 from p2p_labeldp.accounting.planning import holding_minimum, plan_roster, roster_epsilon
 from p2p_labeldp.data import clustering
@@ -401,3 +401,19 @@ def test_a_flip_probability_too_large_for_the_number_of_classes_is_refused():
         ConfigurationError, match=r"mechanism\.flip_probability: 0\.7 given; with 3 classes it must be 0 to 0\.666667"
     ):
         experiment.prepare(config.load("iris", ["mechanism.flip_probability=0.7"]), engine="population", seed=0)
+
+
+def test_a_run_without_a_seed_keeps_the_total_of_its_traffic_and_no_refused_call(monkeypatch):
+    play = virtual.play
+    more = [events.Traffic(peer=i, messages=i, bytes=100 * i) for i in (1, 2)]
+    more.append(events.Rejected(peer=1, about=f"{events.CALL}: too_late"))
+
+    def with_more(study):
+        played = play(study)
+        played.facts.extend(more)
+        return played
+
+    monkeypatch.setattr(virtual, "play", with_more)
+    kept = run_small.__wrapped__(engine="virtual", seed=None).facts
+    found = [event for event in kept if isinstance(event, events.Traffic | events.Rejected)]
+    assert found == [events.Traffic(peer="learner", messages=3, bytes=300)]
