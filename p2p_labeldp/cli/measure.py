@@ -22,7 +22,7 @@ HELP = """Measure privacy and accuracy for several cluster sizes.
 \b
 The result has for each size
   - the exact epsilon at delta = 1/size^2 against the learner
-  - epsilon against the learner with one colluding member
+  - epsilon against the learner and 1 member that follows the protocol
   - for comparison: the local epsilon, epsilon with a trusted shuffler, and
     the paper's order of magnitude
   - a lower bound on epsilon, measured in many rounds, and whether the
@@ -180,7 +180,10 @@ def _table(rows: Sequence[Row], title: str) -> str:
     lines = [list(COLUMNS), *([_cell(row, name) for name in COLUMNS.values()] for row in rows)]
     widths = [max(len(line[column]) for line in lines) for column in range(len(COLUMNS))]
     body = ["  ".join(cell.rjust(width) for cell, width in zip(line, widths, strict=True)) for line in lines]
-    notes = ["epsilon of one label against the learner; 'measured' is a lower bound, 'paper' an order of magnitude"]
+    notes = [
+        "epsilon of one label against the learner; 'measured' is a lower bound, 'paper' an order of magnitude",
+        "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds",
+    ]
     return "\n".join([title, "", *body, "", *notes])
 
 

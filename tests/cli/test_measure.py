@@ -27,7 +27,8 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     assert lines[2].split()[:6] == ["size", "flip", "delta", "measured", "exact", "shuffle"]
     assert [line.split()[0] for line in lines[3:5]] == ["8", "16"]
     assert lines[3].split()[4] == "0.872"  # .87125, rounded up
-    assert "lower bound" in lines[-1]
+    assert "lower bound" in lines[-2]
+    assert "follows the protocol" in lines[-1]
     assert err.splitlines()[0] == "sizes: 2, 400 trials each"
     assert len(err.splitlines()) == 3
     with (tmp_path / "new" / "one" / "measure.csv").open(newline="") as file:

@@ -175,7 +175,7 @@ def watching(file: IO[str]) -> Iterator[ProgressLine]:
     with console.status("reading and clustering the data") as status:
 
         def say(line: str) -> None:
-            status.update("")
+            status.update(" ")  # Rich ignores an empty text
             console.print(Text(line), soft_wrap=True)
 
         yield ProgressLine(say=say, update=lambda line: status.update(Text(line)), interval=SECONDS_BETWEEN_UPDATES)

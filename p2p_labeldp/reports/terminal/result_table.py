@@ -51,8 +51,6 @@ def _verdict(result: Result) -> list[Text]:
 
 def _accuracy(result: Result) -> list[str]:
     accuracy, verdict = result.accuracy, result.verdict
-    if accuracy.held_out == 0:
-        return ["Accuracy was not measured: no rows were held out."]
     if accuracy.private is None:
         return []
     line = f"accuracy {accuracy.private:.3f}"

@@ -85,6 +85,7 @@ def test_terminal_gets_one_changing_line(monkeypatch):
         watcher.learning()
     assert "training on the reports" in file.getvalue()
     assert "\x1b[" in file.getvalue()
+    assert "reading and clustering" not in file.getvalue().rpartition("training on the reports")[2]
 
 
 def test_a_long_step_says_what_is_done(monkeypatch, capsys):
