@@ -24,6 +24,7 @@ Used by ``planning``:
 - ``flip_search`` finds the flip probabilities of many sizes together, rounded as in ``five_digits``
 - ``pool_search`` does this for more than two classes, one size at a time
 - ``two_class_rosters`` and ``multiclass_rosters`` decide whether a roster meets an epsilon and a delta
+- ``roster_cases`` names the cases that they decide: missing members, and late ones
 - ``added_delta`` adds the terms that their formulas omit; ``probes`` derives the term for peers that are cut off
 
 ``distributions`` has the distributions of flipped and reported labels. ``bisection`` inverts delta(epsilon), and

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 
 from p2p_labeldp.accounting.probes import cut_off_delta
+from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
 MAX_EXPONENT = 700.0  # keeps e^eps within the range of a double
@@ -18,6 +19,7 @@ def added_delta(
     num_classes: int = 2,
     *,
     draws: int | None = None,
+    case: Case = Case.MISSING,
 ) -> float:
     """Returns the extra delta for biased random numbers, and for a learner that cuts peers off (see ``probes``).
 
@@ -32,7 +34,8 @@ def added_delta(
         epsilon: Epsilon at which delta is evaluated, at least 0.
         num_classes: Number of classes, K.
         draws: Number of member selections whose bias is counted; s if None.
+        case: The case to whose delta the result is added.
     """
     numbers = size * ((size if draws is None else draws) + num_classes - 1)
     bias = numbers * INDEX_BIAS * (1 + math.exp(min(epsilon, MAX_EXPONENT)))
-    return bias + cut_off_delta(size, holding_minimum, flip_probability, epsilon, num_classes)
+    return bias + cut_off_delta(size, holding_minimum, flip_probability, epsilon, num_classes, case=case)

@@ -6,28 +6,33 @@ other sizes nor on the first guesses: these only decide how long the search take
 Delta depends on the *pool*, the number of members that answer. For each roster, the search keeps the pool with the
 largest delta found so far. Secant steps on ln(delta/target) against ln(flip) find the smallest flip probability that is
 enough for this pool. Then all pools and true labels are checked. If another pool misses the target, the search
-continues with that pool.
+continues with that pool. Late members are checked last, and the search goes on for the rosters that fail with them.
 """
 
 from __future__ import annotations
 
 import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp.accounting.added_delta import added_delta
 from p2p_labeldp.accounting.distributions import roster_blocks
 from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.distributions.roster_blocks import Ints, Rosters
 from p2p_labeldp.accounting.five_digits import numbers, step_of, steps
+from p2p_labeldp.accounting.roster_cases import Case
 
 FAR = 9  # number of sizes that are solved from a rough guess; the others start from an interpolation
 WIDE = np.linspace(0.3, 1.0, 12)  # first pools tried for those sizes: 0 is the smallest pool, 1 is all members
 FIRST_SLOPE = -10.0  # initial guess for the slope of ln delta against ln flip
 STEEPEST, FLATTEST = -60.0, -4.0  # plausible slopes
 LONGEST = 0.7  # largest secant step, in ln flip
+LATE_GUESS = 1.02  # factor by which late members usually raise a flip probability
 BISECT = 12  # secant steps for one pool, after which the search bisects
 
 
-def least_flips(size: Ints, holding: Ints, *, delta: Floats, epsilon: float, most: Floats) -> Floats:
+def least_flips(
+    size: Ints, holding: Ints, *, delta: Floats, epsilon: float, most: Floats, late_members: bool = True
+) -> Floats:
     """Returns, for each roster, the smallest flip probability that meets (``epsilon``, ``delta``).
 
     Args:
@@ -36,22 +41,28 @@ def least_flips(size: Ints, holding: Ints, *, delta: Floats, epsilon: float, mos
         delta: Largest delta allowed at ``epsilon``.
         epsilon: Target against the learner alone.
         most: Upper limits of the search: flip probabilities that are known to meet the target.
+        late_members: See ``planning``.
     """
-    search = _Search(size, holding, delta, epsilon, most)
+    search = _Search(size, holding, delta, epsilon, most, Case.MISSING if late_members else Case.EARLIER)
     indices = np.arange(len(size))
     anchors = np.unique(np.linspace(0, len(indices) - 1, FAR).astype(np.int64))
     search.solve(anchors, wide=True)
     if len(indices) > len(anchors):
         search.interpolate(anchors)
         search.solve(np.setdiff1d(indices, anchors), wide=False)
-    return numbers(search.holds)
+    if not late_members:
+        return numbers(search.holds)
+    late = _Search(size, holding, delta, epsilon, most, Case.LATE)
+    late.raise_from(search.holds)
+    return numbers(late.holds)
 
 
 class _Search:
     """State of the search: for each size, the grid indices of a failing and of a sufficient flip probability."""
 
-    def __init__(self, size: Ints, holding: Ints, delta: Floats, epsilon: float, most: Floats) -> None:
+    def __init__(self, size: Ints, holding: Ints, delta: Floats, epsilon: float, most: Floats, case: Case) -> None:
         self._size, self._holding, self._delta, self._epsilon = size, holding, delta, epsilon
+        self._case, self._late = case, case is Case.LATE
         self._lowest = roster_blocks.lowest_pools(size, holding, delta)
         self.holds = steps(most)
         self._most = self.holds.copy()
@@ -69,30 +80,44 @@ class _Search:
         self._pool = np.rint(pool_share * self._size).astype(int)
         self._slope = np.interp(log_size, log_size[solved], self._slope[solved])
 
+    def raise_from(self, least: Ints) -> None:
+        """Keeps the flip probabilities at the grid indices ``least`` where they are enough, and raises the others."""
+        self.holds = least.copy()
+        chosen = np.flatnonzero(self._holding < self._size)
+        if len(chosen):
+            chosen = chosen[self._check(chosen)]
+            self.fails[chosen], self.holds[chosen] = least[chosen], self._most[chosen]
+            self._guess = np.log(numbers(least) * LATE_GUESS)
+            self.solve(chosen, wide=False)
+
     def solve(self, chosen: Ints, *, wide: bool) -> None:
         """Finds the smallest sufficient flip probability for each roster whose index is in ``chosen``."""
         reach = np.maximum(1, (self._size - self._lowest) // 14)
         while len(chosen):
             previous = self.holds[chosen].copy()
             self._solve_hardest(chosen, reach, wide=wide)
-            flip = numbers(self.holds[chosen])
-            room = np.maximum(self._delta[chosen] - self._added(chosen, flip), 1e-300)
-            pools, unlike = roster_blocks.first_failures(self._rosters(chosen, flip, room))
-            failed = (pools > 0) & (self.holds[chosen] < self._most[chosen])  # ``most`` is known to hold
+            failed = self._check(chosen)
             chosen = chosen[failed]
-            self._pool[chosen], self._unlike[chosen] = pools[failed], np.maximum(1, unlike[failed])
             self.fails[chosen] = self.holds[chosen]
             self.holds[chosen] = previous[failed]
             wide, reach = False, np.ones_like(reach)
 
+    def _check(self, chosen: Ints) -> npt.NDArray[np.bool_]:
+        """Returns which of the ``chosen`` rosters miss the target at ``holds``, and stores where they miss it."""
+        flip = numbers(self.holds[chosen])
+        room = np.maximum(self._delta[chosen] - self._added(chosen, flip), 1e-300)
+        pools, unlike = roster_blocks.first_failures(self._rosters(chosen, flip, room))
+        failed = (pools > 0) & (self.holds[chosen] < self._most[chosen])  # ``most`` is known to hold
+        self._pool[chosen[failed]], self._unlike[chosen[failed]] = pools[failed], np.maximum(1, unlike[failed])
+        return failed
+
     def _rosters(self, chosen: Ints, flip: Floats, room: Floats) -> Rosters:
-        return Rosters(
-            size=self._size[chosen], holding=self._holding[chosen], flip=flip, room=room, epsilon=self._epsilon
-        )
+        size, holding = self._size[chosen], self._holding[chosen]
+        return Rosters(size=size, holding=holding, flip=flip, room=room, epsilon=self._epsilon, late=self._late)
 
     def _added(self, chosen: Ints, flip: Floats) -> Floats:
         rosters = zip(self._size[chosen].tolist(), self._holding[chosen].tolist(), flip.tolist(), strict=True)
-        return np.array([added_delta(*roster, self._epsilon) for roster in rosters])
+        return np.array([added_delta(*roster, self._epsilon, case=self._case) for roster in rosters])
 
     def _solve_hardest(self, chosen: Ints, reach: Ints, *, wide: bool) -> None:
         """Finds the smallest flip probability at which each ``chosen`` roster meets delta in its worst known case.
@@ -129,7 +154,9 @@ class _Search:
         spread widely if ``wide`` is set.
         """
         lowest, size = self._lowest[chosen, None], self._size[chosen, None]
-        if wide:
+        if self._late:
+            pools = self._holding[chosen, None]
+        elif wide:
             pools = lowest + ((size - lowest) * WIDE).astype(np.int64)
         else:
             pools = np.clip(self._pool[chosen, None] + reach[:, None] * np.array([0, -1, 1]), lowest, size)

@@ -9,7 +9,7 @@ Peers report only if r is at least h, the roster's minimum number of answers. Th
 D(n, N) being the divergence of T ~ Bin(N, M/(n+1)), M = Bin(n, 1/2) + the victim's bit, wrong with probability
 q/(1-f+q). The guarantee is the largest over p of sum_{r>=h} P(r) delta_{r,p}(eps). Each term is a proven upper bound,
 so the maximum is one too. The three-category distribution of ``multiclass`` is not used: only enumeration for K = 3
-shows that it is the worst case.
+shows that it is the worst case. With late members, the only pool is p = h, and the sum is over all r.
 
 With t colluders, as in ``planning``: one of them asked the victim, which costs the local delta, or at most 2t members
 are known, and n ~ Bin(p-2t-1, 2q) of the others.
@@ -54,6 +54,7 @@ from p2p_labeldp.accounting.distributions.binomial import (
 )
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING
 from p2p_labeldp.accounting.multiclass import Classes
+from p2p_labeldp.accounting.roster_cases import Case
 
 TAIL = 1e-20
 SUMS = 1e-14
@@ -139,17 +140,19 @@ def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> F
 
 
 class ClassRoster:
-    """Computes a proven upper bound on the delta of one roster with K classes.
+    """Computes a proven upper bound on the delta of one roster with K classes, in one case.
 
     Args:
         size: Number of members, s.
         holding: Peers report only if at least this many members, h, got an answer to their label request.
         colluders: Number of members that collude with the learner, below ``size``.
         num_classes: Number of classes, K.
+        case: How members fail to take part.
     """
 
-    def __init__(self, size: int, holding: int, colluders: int, num_classes: int) -> None:
+    def __init__(self, size: int, holding: int, colluders: int, num_classes: int, case: Case = Case.MISSING) -> None:
         self.size, self.holding, self.colluders, self.num_classes = size, holding, colluders, num_classes
+        self.case = case
         self.hit = 1 - (1 - 1 / size) ** colluders
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
@@ -188,7 +191,8 @@ class ClassRoster:
 
         Stops early, with a looser bound, once it is certain that no bound exceeds ``enough``.
         """
-        blocks = [(-bounds.bound(1, self.size), 1, self.size)]
+        first, last = (self.holding, self.holding) if self.case is Case.LATE else (1, self.size)
+        blocks = [(-bounds.bound(first, last), first, last)]
         while True:
             bound, first, last = heapq.heappop(blocks)
             if first == last or -bound <= enough:
@@ -211,7 +215,9 @@ class _PoolBounds:
         classes = Classes(cluster_size=roster.size, num_classes=roster.num_classes, flip_probability=flip_probability)
         self.local = classes.local_delta(epsilon)
         exp_epsilon = math.exp(min(epsilon, MAX_EXPONENT))
-        self.added = added_delta(roster.size, roster.holding, flip_probability, epsilon, roster.num_classes)
+        self.added = added_delta(
+            roster.size, roster.holding, flip_probability, epsilon, roster.num_classes, case=roster.case
+        )
         self._hiding = min(1.0, 2 * classes.other)
         self._mass, self._wrong, self._exp_epsilon = classes.pair_mass, classes.pair_flip, exp_epsilon
         self._divergences: dict[int, tuple[Floats, float]] = {}
@@ -239,12 +245,17 @@ class _PoolBounds:
         """Groups the possible numbers of reports into intervals, and yields (upper end, probability) for each.
 
         If ``pool`` of s members answer, the number of reports is Bin(s, pool/s). The intervals run from the roster's
-        minimum number of answers to where the upper tail is negligible.
+        minimum number of answers to where the upper tail is negligible. With late members there is no minimum: the
+        first interval has all numbers that are four standard deviations below the mean, or more.
         """
         size, least = self._roster.size, self._roster.holding
-        mean = pool
-        most = min(size, max(least, math.ceil(mean + half_width(mean * (1 - pool / size), TAIL))))
+        variance, late = pool * (1 - pool / size), self._roster.case is Case.LATE
+        if late:
+            least = max(1, math.floor(pool - 4 * math.sqrt(variance)))
+        most = min(size, max(least, math.ceil(pool + half_width(variance, TAIL))))
         distribution = pmf(size, pool / size, least, most)
+        if late:
+            distribution[0] += max(0.0, 1 - distribution.sum())
         width = -(-distribution.size // REPORT_CELLS)
         for start in range(0, distribution.size, width):
             weight = float(distribution[start : start + width].sum())

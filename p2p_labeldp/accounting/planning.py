@@ -1,15 +1,28 @@
-"""Finds the smallest flip probabilities at which rosters meet their target, whichever members fail to answer.
+"""Finds the smallest flip probabilities at which rosters meet their target, whichever members are missing or late.
 
-A roster lists s peers. The learner cannot choose which of them answer. If p of them answer, each of the s requests
-finds an answer with probability p/s. Peers report only if at least h peers have an answer. So at flip probability f and
-target eps
+A roster lists s peers. If p of them answer, each of the s requests finds an answer with probability p/s. Peers report
+only if at least h peers have an answer. So at flip probability f and target eps
 
-    roster_delta(f) = max over pools p = 1..s and label counts k of
-                      sum_{r=h..s} P(Bin(s, p/s) = r) delta_{r,p,k}(eps)
+    missing(f) = max over pools p = 1..s and label counts k of
+                 sum_{r=h..s} P(Bin(s, p/s) = r) delta_{r,p,k}(eps)
 
 must be at most 1/s^2. delta_{r,p,k} is the exact delta of r reports from a pool of p members, if k of the others have
-label one (``cluster``). Two small amounts are added: 64-bit random numbers are not exactly uniform
-(``added_delta``), and a learner can cut peers off from their cluster (``probes``).
+label one (``cluster``).
+
+A *late* member answers, but is not ready in time: the learner sent its roster late, or set its clock back. Its answers
+count as held, but are not reported. So with p >= h ready members the round can go on with any number of reports.
+Showing the learner one member's flipped label, and which reports have it, turns pool p into p - 1. So p = h is worst:
+
+    late(f) = max over label counts k of sum_{r=0..s} P(Bin(s, h/s) = r) delta_{r,h,k}(eps)
+
+must be at most 1/s^2 too. Late and missing members together can leave a pool below h. Ready members are then silent, so
+probes stop many reports. That the two cases cover this is not proved. It is checked for examples with h >= s/2
+(``tests/accounting/test_late_members.py``).
+
+Version 0.1.0 left late members out. ``late_members=False`` gives its numbers, to check what that version has signed.
+
+Two small amounts are added in each case: 64-bit random numbers are not exactly uniform (``added_delta``), and a learner
+can cut peers off from their cluster (``probes``).
 
 t colluders help the learner (``coalition``). One of them requests the victim's flipped label with probability
 1 - (1 - 1/s)^t, which costs the local delta. Otherwise the learner knows at most 2t members: the colluders and those
@@ -35,6 +48,7 @@ from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.five_digits import number, step_of
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip, check_target
+from p2p_labeldp.accounting.roster_cases import Case, cases
 from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS, TwoClassRoster, fit_together
 from p2p_labeldp.errors import ClusterTooSmall, check_integer, check_number
 from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_flip, local_epsilon
@@ -87,13 +101,17 @@ def holding_minimum(size: int, tolerated_loss: float) -> int:
 
 
 @lru_cache(maxsize=64)
-def _roster(size: int, holding: int, colluders: int = 0, num_classes: int = 2) -> TwoClassRoster | ClassRoster:
+def _by_case(
+    size: int, holding: int, colluders: int, num_classes: int, late_members: bool
+) -> tuple[TwoClassRoster | ClassRoster, ...]:
+    """Returns the calculator of each case of a roster."""
     check_count(size, "cluster_size")
     check_integer(holding, "holding_minimum", least=1, most=size)
     check_integer(colluders, "colluders", least=0, most=size - 1)
+    needed = cases(size, holding, late_members=late_members)
     if check_classes(num_classes) == 2:
-        return TwoClassRoster(size, holding, colluders)
-    return ClassRoster(size, holding, colluders, num_classes)
+        return tuple(TwoClassRoster(size, holding, colluders, case) for case in needed)
+    return tuple(ClassRoster(size, holding, colluders, num_classes, case) for case in needed)
 
 
 def roster_profile(
@@ -104,6 +122,7 @@ def roster_profile(
     colluders: int = 0,
     *,
     num_classes: int = 2,
+    late_members: bool = True,
 ) -> float:
     """Returns a roster's delta at ``epsilon`` against the learner and ``colluders`` members.
 
@@ -118,9 +137,10 @@ def roster_profile(
         epsilon: Epsilon at which delta is evaluated, at least 0.
         colluders: Number of members that work with the learner and follow the protocol.
         num_classes: Number of classes, K.
+        late_members: False gives the value of version 0.1.0, which can be too small.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    return _roster(size, holding_minimum, colluders, num_classes).delta(f, point)
+    return max(case.delta(f, point) for case in _by_case(size, holding_minimum, colluders, num_classes, late_members))
 
 
 def roster_fits(
@@ -132,16 +152,25 @@ def roster_fits(
     colluders: int = 0,
     *,
     num_classes: int = 2,
+    late_members: bool = True,
 ) -> bool:
     """Returns whether a roster meets (``epsilon``, ``delta``) against the learner and ``colluders`` members.
 
     Takes about 10 ms for two classes, and .1 s above 20,000 members; the arguments are those of ``roster_profile``.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    return _roster(size, holding_minimum, colluders, num_classes).fits(f, point, check_delta(delta))
+    by_case = _by_case(size, holding_minimum, colluders, num_classes, late_members)
+    return all(case.fits(f, point, check_delta(delta)) for case in by_case)
 
 
-def rosters_fit(plans: Sequence[RosterPlan], epsilon: float, deltas: Sequence[float], colluders: int = 0) -> list[bool]:
+def rosters_fit(
+    plans: Sequence[RosterPlan],
+    epsilon: float,
+    deltas: Sequence[float],
+    colluders: int = 0,
+    *,
+    late_members: bool = True,
+) -> list[bool]:
     """Returns whether each roster meets ``epsilon`` at its delta. Two-class rosters are checked in one fast batch.
 
     Args:
@@ -149,10 +178,17 @@ def rosters_fit(plans: Sequence[RosterPlan], epsilon: float, deltas: Sequence[fl
         epsilon: Epsilon at which delta is evaluated, at least 0.
         deltas: Largest allowed delta of each roster.
         colluders: Number of members that collude with the learner, below the size of each roster.
+        late_members: False gives the value of version 0.1.0, which can be too small.
     """
     if plans and plans[0].num_classes == 2:
-        rosters = [TwoClassRoster(plan.size, plan.holding_minimum, colluders) for plan in plans]
-        return fit_together(rosters, [plan.flip_probability for plan in plans], epsilon, deltas)
+        fits = np.ones(len(plans), dtype=bool)
+        needed = [cases(plan.size, plan.holding_minimum, late_members=late_members) for plan in plans]
+        for case in Case:
+            chosen = [i for i in range(len(plans)) if fits[i] and case in needed[i]]
+            rosters = [TwoClassRoster(plans[i].size, plans[i].holding_minimum, colluders, case) for i in chosen]
+            flips = [plans[i].flip_probability for i in chosen]
+            fits[chosen] = fit_together(rosters, flips, epsilon, [deltas[i] for i in chosen])
+        return [bool(holds) for holds in fits]
     return [
         roster_fits(
             plan.size,
@@ -162,6 +198,7 @@ def rosters_fit(plans: Sequence[RosterPlan], epsilon: float, deltas: Sequence[fl
             delta,
             colluders,
             num_classes=plan.num_classes,
+            late_members=late_members,
         )
         for plan, delta in zip(plans, deltas, strict=True)
     ]
@@ -175,6 +212,7 @@ def roster_epsilon(
     colluders: int = 0,
     *,
     num_classes: int = 2,
+    late_members: bool = True,
 ) -> float:
     """Returns the smallest eps at which the roster's delta is at most ``delta``, rounded up by a relative 1e-6.
 
@@ -187,14 +225,21 @@ def roster_epsilon(
         delta: Delta of the guarantee, at least 0 and below 1.
         colluders: Number of members that work with the learner and follow the protocol.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
+        late_members: False gives the value of version 0.1.0, which can be too small.
 
     Raises:
         ConfigurationError: An argument is out of range.
     """
     f, target = check_flip(flip_probability, num_classes), check_delta(delta)
-    roster = _roster(size, holding_minimum, colluders, num_classes)
-    if roster.fits(f, 0.0, target):
-        return 0.0
+    epsilon = 0.0
+    for case in _by_case(size, holding_minimum, colluders, num_classes, late_members):
+        if epsilon < math.inf and not case.fits(f, epsilon, target):
+            epsilon = max(epsilon, _least_epsilon(case, f, target, num_classes))
+    return epsilon
+
+
+def _least_epsilon(roster: TwoClassRoster | ClassRoster, f: float, target: float, num_classes: int) -> float:
+    """Returns the smallest eps at which one case of a roster meets the delta ``target``. It must miss it at eps = 0."""
     if isinstance(roster, ClassRoster) and local_epsilon(f, num_classes) < math.inf:
         return pool_search.least_epsilon(roster, f, target)
     low, high = 0.0, local_epsilon(f, num_classes)
@@ -207,7 +252,9 @@ def roster_epsilon(
     return smallest(lambda eps: roster.fits(f, eps, target), low, high, precision=1e-6)
 
 
-def plan_roster(size: int, target_epsilon: float, tolerated_loss: float, *, num_classes: int = 2) -> RosterPlan:
+def plan_roster(
+    size: int, target_epsilon: float, tolerated_loss: float, *, num_classes: int = 2, late_members: bool = True
+) -> RosterPlan:
     """Returns the plan of one roster: the smallest flip probability that meets (target_epsilon, 1/s^2).
 
     Args:
@@ -215,16 +262,22 @@ def plan_roster(size: int, target_epsilon: float, tolerated_loss: float, *, num_
         target_epsilon: Largest allowed epsilon against the learner alone, above 0.
         tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
+        late_members: False gives the value of version 0.1.0, which can be too small.
 
     Raises:
         ConfigurationError: The target is not positive and finite, or ``tolerated_loss`` is outside [0, 1).
         ClusterTooSmall: A cluster has only one member.
     """
-    return plan_rosters([size], target_epsilon, tolerated_loss, num_classes=num_classes)[0]
+    return plan_rosters([size], target_epsilon, tolerated_loss, num_classes=num_classes, late_members=late_members)[0]
 
 
 def plan_rosters(
-    sizes: Sequence[int], target_epsilon: float, tolerated_loss: float, *, num_classes: int = 2
+    sizes: Sequence[int],
+    target_epsilon: float,
+    tolerated_loss: float,
+    *,
+    num_classes: int = 2,
+    late_members: bool = True,
 ) -> list[RosterPlan]:
     """Returns a plan for each size: the smallest flip, to five significant digits, that meets (target_epsilon, 1/s^2).
 
@@ -236,13 +289,14 @@ def plan_rosters(
         target_epsilon: Largest allowed epsilon against the learner alone, above 0.
         tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
+        late_members: False gives the value of version 0.1.0, which can be too small.
 
     Raises:
         ConfigurationError: The target is not positive and finite, or ``tolerated_loss`` is outside [0, 1).
         ClusterTooSmall: A cluster has only one member.
     """
     target, classes = check_target(target_epsilon), check_classes(num_classes)
-    keys = {size: (size, holding_minimum(size, tolerated_loss), target, classes) for size in sizes}
+    keys = {size: (size, holding_minimum(size, tolerated_loss), target, classes, late_members) for size in sizes}
     for size in keys:
         roster_delta(size)  # refuses a cluster of one
     flips = {key: flip for key in keys.values() if (flip := _plans.get(key)) is not None}
@@ -250,11 +304,13 @@ def plan_rosters(
     if missing:
         batch = [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]
         if batch:
-            flips.update(zip(batch, _flips_of_two_classes(batch, target), strict=True))
+            flips.update(zip(batch, _flips_of_two_classes(batch, target, late_members), strict=True))
         for key in missing:
             if key not in flips:
                 size, holding = key[:2]
-                flips[key] = least_roster_flip(size, holding, target, roster_delta(size), num_classes=classes)
+                flips[key] = least_roster_flip(
+                    size, holding, target, roster_delta(size), num_classes=classes, late_members=late_members
+                )
         if len(_plans) + len(missing) > KEPT_PLANS:
             _plans.clear()
         _plans.update(flips)
@@ -270,27 +326,35 @@ def plan_rosters(
     ]
 
 
-_Key = tuple[int, int, float, int]
-"""Size, holding minimum, target epsilon and number of classes: all that a plan depends on."""
+_Key = tuple[int, int, float, int, bool]
+"""Size, holding minimum, target epsilon, number of classes and ``late_members``: all that a plan depends on."""
 _plans: dict[_Key, float] = {}
 
 
 def remember(plan: RosterPlan, target_epsilon: float) -> None:
     """Makes ``plan_rosters`` return this plan, which another process has computed for ``target_epsilon``."""
-    _plans[plan.size, plan.holding_minimum, target_epsilon, plan.num_classes] = plan.flip_probability
+    _plans[plan.size, plan.holding_minimum, target_epsilon, plan.num_classes, True] = plan.flip_probability
 
 
-def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float) -> list[float]:
+def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float, late_members: bool) -> list[float]:
     size, holding = np.array([key[:2] for key in keys], dtype=np.int64).T
     delta = (1 - MARGIN) / size.astype(np.float64) ** 2
     # At this flip the local epsilon is enough, so it never needs to be larger.
     local = (1 - delta) / (1 + math.exp(min(epsilon, 700.0)))
     most = np.array([next_flip(f) for f in local.tolist()])
-    return [float(flip) for flip in flip_search.least_flips(size, holding, delta=delta, epsilon=epsilon, most=most)]
+    flips = flip_search.least_flips(size, holding, delta=delta, epsilon=epsilon, most=most, late_members=late_members)
+    return [float(flip) for flip in flips]
 
 
 def least_roster_flip(
-    size: int, holding_minimum: int, epsilon: float, delta: float, colluders: int = 0, *, num_classes: int = 2
+    size: int,
+    holding_minimum: int,
+    epsilon: float,
+    delta: float,
+    colluders: int = 0,
+    *,
+    num_classes: int = 2,
+    late_members: bool = True,
 ) -> float:
     """Returns the smallest flip probability, to five significant digits, at which a roster meets (epsilon, delta).
 
@@ -301,11 +365,18 @@ def least_roster_flip(
         delta: Target delta, above 0. The share ``MARGIN`` of it is left unused, to allow for rounding errors.
         colluders: Number of members that follow the protocol and pass what they see to the learner.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
+        late_members: False gives the value of version 0.1.0, which can be too small.
     """
-    roster, allowed = _roster(size, holding_minimum, colluders, num_classes), delta * (1 - MARGIN)
-    if isinstance(roster, ClassRoster):
-        return pool_search.least_flip(roster, epsilon, allowed)
-    return least_flip(lambda f: roster.fits(f, epsilon, allowed))
+    first, *others = _by_case(size, holding_minimum, colluders, num_classes, late_members)
+    allowed = delta * (1 - MARGIN)
+
+    def least(case: TwoClassRoster | ClassRoster) -> float:
+        if isinstance(case, ClassRoster):
+            return pool_search.least_flip(case, epsilon, allowed)
+        return least_flip(lambda f: case.fits(f, epsilon, allowed))
+
+    flip = least(first)
+    return max([flip, *(least(case) for case in others if not case.fits(flip, epsilon, allowed))])
 
 
 def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:

@@ -13,6 +13,7 @@ from collections.abc import Callable
 
 from p2p_labeldp.accounting import five_digits
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
+from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.mechanisms.randomized_response import largest_flip, local_epsilon
 
 LEAST_FLIP = 1e-12
@@ -72,6 +73,8 @@ def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) ->
 
 def _usual_pool(roster: ClassRoster) -> int:
     """Guesses the number of answering members with the largest delta: slightly above the roster's minimum."""
+    if roster.case is Case.LATE:
+        return roster.holding  # its only pool
     return roster.holding + (roster.size - roster.holding) // 4
 
 

@@ -26,6 +26,7 @@ from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import local_delta, loss_at_epsilon
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING, deltas_by_count
+from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
 TAIL = 1e-24  # mass that is truncated from each distribution and added to delta
@@ -38,16 +39,17 @@ LEAST_DELTA = 1e-300
 
 
 class TwoClassRoster:
-    """Computes the delta of one roster with two classes.
+    """Computes the delta of one roster with two classes, in one case.
 
     Args:
         size: Number of members, s.
         holding: Peers report only if at least this many members, h, got an answer to their label request.
         colluders: Number of members that collude with the learner, below ``size``.
+        case: How members fail to take part.
     """
 
-    def __init__(self, size: int, holding: int, colluders: int) -> None:
-        self.size, self.holding, self.colluders = size, holding, colluders
+    def __init__(self, size: int, holding: int, colluders: int, case: Case = Case.MISSING) -> None:
+        self.size, self.holding, self.colluders, self.case = size, holding, colluders, case
         self.hit = 1 - (1 - 1 / size) ** colluders
         """Probability that a colluder requests the victim's flipped label."""
 
@@ -68,7 +70,7 @@ class TwoClassRoster:
         if self.size > EXACT_SIZE:
             return self._least_that_fits(flip_probability, epsilon, local)
         worst = self.worst_pool(flip_probability, epsilon)
-        added = added_delta(self.size, self.holding, flip_probability, epsilon)
+        added = added_delta(self.size, self.holding, flip_probability, epsilon, case=self.case)
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
     def _least_that_fits(self, flip_probability: float, epsilon: float, local: float) -> float:
@@ -92,23 +94,22 @@ class TwoClassRoster:
         x = s^2/2^64. To cover it, delta is evaluated at epsilon - 2x and multiplied by 1 + x.
         """
         local = local_delta(flip_probability, epsilon)
-        lowest = roster_blocks.lowest_pools(np.array([self.size]), np.array([self.holding]), np.array([rare]))
+        roster = np.array([self.size]), np.array([self.holding]), np.array([rare])
+        lowest, _ = roster_blocks.pool_range(*roster, late=self.case is Case.LATE)
         unknown = max(1, int(lowest[0]) - 2 * self.colluders)
         variance = unknown * (1 - unknown / self.size)
         reports = min(self.size, math.ceil(unknown + half_width(variance, rare)))
         cluster = Cluster(pool=unknown, reports=reports, flip_probability=flip_probability)
         bias = self.size**2 * INDEX_BIAS
         worst = loss_at_epsilon(cluster, max(0.0, epsilon - 2 * bias)).delta * (1 + bias) + 2 * rare
-        added = added_delta(self.size, self.holding, flip_probability, epsilon, draws=0)
+        added = added_delta(self.size, self.holding, flip_probability, epsilon, draws=0, case=self.case)
         return min(local, self.hit * local + (1 - self.hit) * worst + added)
 
     def worst_pool(self, flip_probability: float, epsilon: float) -> float:
         """Returns the largest delta over all numbers of answering members. Refines only bounds that can be largest."""
         known = 2 * self.colluders
-        pools = [
-            _AnsweringPool(self.size, self.holding, pool, known, flip_probability, epsilon)
-            for pool in range(self.size, 0, -1)
-        ]
+        needed, sizes = (0, [self.holding]) if self.case is Case.LATE else (self.holding, range(self.size, 0, -1))
+        pools = [_AnsweringPool(self.size, needed, pool, known, flip_probability, epsilon) for pool in sizes]
         pools[0].refine()
         worst = pools[0].lower
         for pool in pools:  # first refine each pool that could be the worst once
@@ -125,12 +126,12 @@ class TwoClassRoster:
 def fit_together(
     rosters: Sequence[TwoClassRoster], flips: Sequence[float], epsilon: float, deltas: Sequence[float]
 ) -> list[bool]:
-    """Returns whether each roster meets ``epsilon`` at its delta. All need the same number of colluders."""
+    """Returns whether each roster meets ``epsilon`` at its delta. All need the same colluders and case."""
     fits, allowed = [False] * len(rosters), [0.0] * len(rosters)
     blocks = []
     for i, (roster, flip, delta) in enumerate(zip(rosters, flips, deltas, strict=True)):
         local = local_delta(flip, epsilon)
-        added = added_delta(roster.size, roster.holding, flip, epsilon)
+        added = added_delta(roster.size, roster.holding, flip, epsilon, case=roster.case)
         allowed[i] = (delta - added - roster.hit * local) / (1 - roster.hit)
         if local <= delta:
             fits[i] = True
@@ -150,6 +151,7 @@ def fit_together(
             room=np.array([allowed[i] for i in blocks]),
             epsilon=min(epsilon, MAX_EXPONENT),
             known=2 * rosters[0].colluders,
+            late=rosters[0].case is Case.LATE,
         )
         for i, pool in zip(blocks, roster_blocks.first_failures(batch)[0].tolist(), strict=True):
             fits[i] = pool == 0

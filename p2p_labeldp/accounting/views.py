@@ -16,6 +16,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 
 from p2p_labeldp.accounting import cluster, coalition, composition, multiclass, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
@@ -83,26 +84,30 @@ def views(
 
 
 def roster_views(
-    *, plan: RosterPlan, target_epsilon: float | None = None, colluders: Sequence[int] = (1,)
+    *, plan: RosterPlan, target_epsilon: float | None = None, colluders: Sequence[int] = (1,), late_members: bool = True
 ) -> list[Guarantee]:
-    """Returns the guarantees of a planned roster. They hold whichever members fail to answer.
+    """Returns the guarantees of a planned roster. They hold whichever members are missing or late.
 
     Args:
         plan: The parameters that the learner signed.
         target_epsilon: Returned as the epsilon against the learner if the roster meets it, which saves a search.
         colluders: Numbers of colluding members. Each gets a guarantee at the default delta of ``views``.
+        late_members: False gives the values of version 0.1.0, which can be too small.
     """
     size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
-    if target_epsilon is not None and roster_fits(size, holding, f, target_epsilon, plan.delta, num_classes=classes):
+    least_epsilon = partial(roster_epsilon, size, holding, f, num_classes=classes, late_members=late_members)
+    if target_epsilon is not None and roster_fits(
+        size, holding, f, target_epsilon, plan.delta, num_classes=classes, late_members=late_members
+    ):
         alone = target_epsilon
     else:
-        alone = roster_epsilon(size, holding, f, plan.delta, num_classes=classes)
+        alone = least_epsilon(plan.delta)
     guarantees = [Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))]
     for coalition_size in sorted(set(colluders)):
         if 0 < check_count(coalition_size, "colluders", least=0) < size:
             hit = 1 - (1 - 1 / size) ** coalition_size
             delta = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
-            epsilon = roster_epsilon(size, holding, f, delta, coalition_size, num_classes=classes)
+            epsilon = least_epsilon(delta, coalition_size)
             method = "bound: coalition in the roster"
             guarantees.append(Guarantee(view=f"learner+{coalition_size}", epsilon=epsilon, delta=delta, method=method))
     local = local_epsilon(f, classes)

@@ -230,6 +230,9 @@ def contradict(first: bytes, second: bytes, *, keys: KeyRing, opened: OpenedMani
 def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
     """Checks the parameters of a roster by computing them again from its size and flip probability.
 
+    A manifest does not say which version signed it. So its target counts as met if the formula of version 0.1.0 says
+    so, which leaves late members out. A peer's own limits are always checked with late members (``peer.policy``).
+
     Raises:
         ClusterTooSmall: The roster has fewer members than the manifest's minimum.
         PrivacyError: Delta or the holding minimum does not fit the size, or the flip probability is too small for the
@@ -253,8 +256,17 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
             raise PrivacyError("the roster's flip probability is too small for the target epsilon")
 
 
+def met_target(accepted: OpenedRoster, opened: OpenedManifest) -> float | None:
+    """Returns the manifest's target epsilon if an accepted roster meets it also with late members, otherwise None."""
+    terms, target = accepted.roster, opened.manifest.target_epsilon
+    if target is None or terms.is_for_sum:
+        return target
+    roster = (len(accepted.members), terms.holding_minimum, terms.flip_probability)
+    return target if planning.roster_fits(*roster, target, terms.delta, num_classes=len(opened.label_space)) else None
+
+
 @lru_cache(maxsize=4096)
 def fits(size: int, holding_minimum: int, flip_probability: float, epsilon: float, num_classes: int) -> bool:
-    """Whether a roster guarantees ``epsilon`` at delta = 1/size^2. The result is cached in each process."""
-    delta = planning.roster_delta(size)
-    return planning.roster_fits(size, holding_minimum, flip_probability, epsilon, delta, num_classes=num_classes)
+    """Whether a roster meets a manifest's ``epsilon`` at delta = 1/size^2, without late members. Cached."""
+    roster, delta = (size, holding_minimum, flip_probability), planning.roster_delta(size)
+    return planning.roster_fits(*roster, epsilon, delta, num_classes=num_classes, late_members=False)

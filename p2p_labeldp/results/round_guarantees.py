@@ -1,6 +1,6 @@
 """Guarantee of each cluster of a round, and the weakest guarantee against each adversary.
 
-With *resampling*, the guarantee holds even if some members do not answer (``accounting.planning``). With a
+With *resampling*, the guarantee holds even if some members are missing or late (``accounting.planning``). With a
 *permutation*, a trusted shuffler loses no label, so ``tolerated_loss`` has no effect. Its flip probability is the given
 one, or the smallest whose exact epsilon at delta = 1/s^2 is within the target.
 
@@ -44,24 +44,36 @@ TRIED = (1.0, 1.1, 1.5)
 """Candidates for a coalition's epsilon, as multiples of the epsilon against the learner alone."""
 
 
-def of_clusters(rosters: Iterable[CollectedRoster], config: Config, num_classes: int) -> list[ClusterResult]:
-    """Returns the guarantee of each roster, calculated from its size, flip probability and minimum of answers."""
+def of_clusters(
+    rosters: Iterable[CollectedRoster], config: Config, num_classes: int, *, late_members: bool = True
+) -> list[ClusterResult]:
+    """Returns the guarantee of each roster, calculated from its size, flip probability and minimum of answers.
+
+    ``late_members=False`` gives the values of version 0.1.0, which can be too small.
+    """
     known = list(rosters)
     target = config.mechanism.target_epsilon
     if config.exchange.kind != PERMUTE and target is not None and len(known) > 1:
         plans = list({_plan(roster, num_classes) for roster in known})
-        fits = planning.rosters_fit(plans, target, [plan.delta for plan in plans])
+        fits = planning.rosters_fit(plans, target, [plan.delta for plan in plans], late_members=late_members)
         planned = {plan for plan, holds in zip(plans, fits, strict=True) if holds}
     else:
         planned = set()
     return [
-        _of_cluster(roster, config, num_classes, fits=bool(planned) and _plan(roster, num_classes) in planned)
+        _of_cluster(
+            roster, config, num_classes, late_members, fits=bool(planned) and _plan(roster, num_classes) in planned
+        )
         for roster in known
     ]
 
 
 def of_views(
-    rosters: Sequence[CollectedRoster], clusters: Sequence[ClusterResult], config: Config, num_classes: int
+    rosters: Sequence[CollectedRoster],
+    clusters: Sequence[ClusterResult],
+    config: Config,
+    num_classes: int,
+    *,
+    late_members: bool = True,
 ) -> list[ViewResult]:
     """Returns the guarantee of the worst cluster against each adversary.
 
@@ -72,15 +84,16 @@ def of_views(
         clusters: Their guarantees, in the same order.
         config: Configuration of the run.
         num_classes: Number of classes.
+        late_members: See ``of_clusters``.
     """
     with_one: dict[RosterPlan, Guarantee] = {}
     if config.exchange.kind != PERMUTE and num_classes == 2:
         with_one = _with_one_member(
-            {_plan(roster, 2): stated.epsilon for roster, stated in zip(rosters, clusters, strict=True)}
+            {_plan(roster, 2): stated.epsilon for roster, stated in zip(rosters, clusters, strict=True)}, late_members
         )
     by_view: dict[str, list[Guarantee]] = {}
     for roster, cluster in zip(rosters, clusters, strict=True):
-        for guarantee in _views(roster, cluster, config.exchange.kind, num_classes, with_one):
+        for guarantee in _views(roster, cluster, config.exchange.kind, num_classes, with_one, late_members):
             by_view.setdefault(guarantee.view, []).append(guarantee)
     return [_worst(guarantees) for guarantees in by_view.values()]
 
@@ -135,7 +148,7 @@ def _plan(roster: CollectedRoster, num_classes: int) -> RosterPlan:
     )
 
 
-def _with_one_member(epsilons: dict[RosterPlan, float]) -> dict[RosterPlan, Guarantee]:
+def _with_one_member(epsilons: dict[RosterPlan, float], late_members: bool) -> dict[RosterPlan, Guarantee]:
     """Returns guarantees against the learner with one member, for the rosters of a table with many clusters.
 
     Only the largest epsilon of all clusters is reported. So the epsilon computed for one roster is reused for every
@@ -143,6 +156,7 @@ def _with_one_member(epsilons: dict[RosterPlan, float]) -> dict[RosterPlan, Guar
 
     Args:
         epsilons: The epsilon of each roster against the learner alone. With fewer than ``MANY``, the result is empty.
+        late_members: See ``of_clusters``.
     """
     found: dict[RosterPlan, Guarantee] = {}
     pending = [plan for plan in epsilons if plan.size <= SEARCHED_SIZE and plan.flip_probability > 0]
@@ -152,8 +166,8 @@ def _with_one_member(epsilons: dict[RosterPlan, float]) -> dict[RosterPlan, Guar
         deltas = [_delta_with_one(plan) for plan in pending]
         first = pending[0]
         roster = (first.size, first.holding_minimum, first.flip_probability)
-        epsilon = planning.roster_epsilon(*roster, deltas[0], 1)
-        fits = planning.rosters_fit(pending, epsilon, deltas, 1)
+        epsilon = planning.roster_epsilon(*roster, deltas[0], 1, late_members=late_members)
+        fits = planning.rosters_fit(pending, epsilon, deltas, 1, late_members=late_members)
         fits[0] = True
         for plan, delta, holds in zip(pending, deltas, fits, strict=True):
             if holds:
@@ -165,7 +179,7 @@ def _with_one_member(epsilons: dict[RosterPlan, float]) -> dict[RosterPlan, Guar
         pending = [p for p, e in epsilons.items() if e == alone and SEARCHED_SIZE < p.size <= TRIED_SIZE]
         for factor in TRIED if len(pending) >= MANY else ():
             deltas = [_delta_with_one(plan) for plan in pending]
-            fits = planning.rosters_fit(pending, factor * alone, deltas, 1)
+            fits = planning.rosters_fit(pending, factor * alone, deltas, 1, late_members=late_members)
             for plan, delta, holds in zip(pending, deltas, fits, strict=True):
                 if holds and factor * alone < randomized_response.local_epsilon(plan.flip_probability):
                     found[plan] = Guarantee(view="learner+1", epsilon=factor * alone, delta=delta, method=NOT_SEARCHED)
@@ -181,7 +195,9 @@ def _delta_with_one(plan: RosterPlan) -> float:
     return min((1 - plan.flip_probability) / plan.size + plan.delta, math.nextafter(1.0, 0.0))
 
 
-def _of_cluster(roster: CollectedRoster, config: Config, num_classes: int, *, fits: bool) -> ClusterResult:
+def _of_cluster(
+    roster: CollectedRoster, config: Config, num_classes: int, late_members: bool, *, fits: bool
+) -> ClusterResult:
     f, target = roster.flip_probability, config.mechanism.target_epsilon
     if config.exchange.kind == PERMUTE:
         epsilon = shuffled_epsilon(roster.size, f, roster.delta, num_classes)
@@ -189,7 +205,7 @@ def _of_cluster(roster: CollectedRoster, config: Config, num_classes: int, *, fi
         assert target is not None
         epsilon = target
     else:
-        epsilon = _resampled(roster.size, roster.holding_minimum, f, roster.delta, target, num_classes)
+        epsilon = _resampled((roster.size, roster.holding_minimum, f), roster.delta, target, num_classes, late_members)
     return ClusterResult(
         id=roster.cluster,
         size=roster.size,
@@ -212,16 +228,18 @@ def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_class
 
 @lru_cache(maxsize=1024)
 def _resampled(
-    size: int, holding_minimum: int, flip_probability: float, delta: float, target: float | None, num_classes: int
+    roster: tuple[int, int, float], delta: float, target: float | None, num_classes: int, late_members: bool
 ) -> float:
     """Returns ``target`` if the roster meets this epsilon, otherwise the roster's computed epsilon.
 
     If the target is met, the exact epsilon is only slightly smaller and takes twenty times as long to find.
+    ``roster`` is its size, holding minimum and flip probability.
     """
-    roster = (size, holding_minimum, flip_probability)
-    if target is not None and planning.roster_fits(*roster, target, delta, num_classes=num_classes):
+    if target is not None and planning.roster_fits(
+        *roster, target, delta, num_classes=num_classes, late_members=late_members
+    ):
         return target
-    return planning.roster_epsilon(*roster, delta, num_classes=num_classes)
+    return planning.roster_epsilon(*roster, delta, num_classes=num_classes, late_members=late_members)
 
 
 def _views(
@@ -230,13 +248,14 @@ def _views(
     exchange: str,
     num_classes: int,
     with_one: dict[RosterPlan, Guarantee],
+    late_members: bool,
 ) -> list[Guarantee]:
     if exchange == PERMUTE:
         return _permuted_views(roster.size, roster.flip_probability, num_classes)
     plan = _plan(roster, num_classes)
     if plan in with_one:
         return _all_views(plan, guaranteed.epsilon, with_one[plan])
-    return _roster_views(plan, guaranteed.epsilon)
+    return _roster_views(plan, guaranteed.epsilon, late_members)
 
 
 @lru_cache(maxsize=1024)
@@ -245,13 +264,13 @@ def _permuted_views(size: int, flip_probability: float, num_classes: int) -> lis
 
 
 @lru_cache(maxsize=1024)
-def _roster_views(plan: RosterPlan, epsilon: float) -> list[Guarantee]:
+def _roster_views(plan: RosterPlan, epsilon: float, late_members: bool) -> list[Guarantee]:
     """Returns ``accounting.views.roster_views``, with a faster bound for coalitions in large rosters."""
     known = None if epsilon in (0.0, math.inf) else epsilon  # already calculated for the cluster
     if plan.size <= SEARCHED_SIZE:
-        return roster_views(plan=plan, target_epsilon=known)
+        return roster_views(plan=plan, target_epsilon=known, late_members=late_members)
     local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
-    return _all_views(plan, epsilon, _tried_with_one_member(plan, epsilon, local))
+    return _all_views(plan, epsilon, _tried_with_one_member(plan, epsilon, local, late_members))
 
 
 def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Guarantee]:
@@ -262,7 +281,7 @@ def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Gu
     return [alone, with_one, everyone, mates]
 
 
-def _tried_with_one_member(plan: RosterPlan, alone: float, local: float) -> Guarantee:
+def _tried_with_one_member(plan: RosterPlan, alone: float, local: float, late_members: bool) -> Guarantee:
     """Returns a quick bound on epsilon against the learner with one colluding member.
 
     Tries the multiples ``TRIED`` of ``alone``, the epsilon against the learner alone. Returns the first that is a valid
@@ -272,7 +291,9 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, local: float) -> Guar
         delta = (1 - plan.flip_probability) / plan.size + plan.delta
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)
         for epsilon in (factor * alone for factor in TRIED):
-            if epsilon < local and planning.roster_fits(*roster, epsilon, delta, 1, num_classes=plan.num_classes):
+            if epsilon < local and planning.roster_fits(
+                *roster, epsilon, delta, 1, num_classes=plan.num_classes, late_members=late_members
+            ):
                 return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
     return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value")
 

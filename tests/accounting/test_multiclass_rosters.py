@@ -13,6 +13,7 @@ from p2p_labeldp.accounting.distributions.binomial import pmf
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.probes import cut_off_delta
+from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
@@ -57,10 +58,10 @@ def test_enumerated_coalitions_stay_within_the_bound(pool, holding):
             assert float(lost) > planning.roster_profile(3, holding, 0.25, 0.0, num_classes=3)
 
 
-def naive(size, holding, flip, point, num_classes):
+def naive(size, holding, flip, point, num_classes, pools=None):
     """Computes the sum in the tested module's docstring term by term, from the bound of ``multiclass``."""
     worst = 0.0
-    for pool in range(1, size + 1):
+    for pool in pools or range(1, size + 1):
         weights = pmf(size, pool / size, 0, size)
         total = 0.0
         for reports in range(holding, size + 1):
@@ -72,16 +73,25 @@ def naive(size, holding, flip, point, num_classes):
     return worst
 
 
+def defined(size, holding, flip, point, num_classes):
+    """Returns the larger delta of missing and of late members, each with its added delta."""
+    roster = (size, holding, flip, point, num_classes)
+    missing = naive(*roster) + cut_off_delta(*roster)
+    late = naive(size, 1, flip, point, num_classes, [holding]) + cut_off_delta(*roster, case=Case.LATE)
+    local = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip).local_delta(point)
+    return min(local, max(missing, late))
+
+
 @pytest.mark.parametrize(
     ("size", "holding", "flip", "point", "num_classes"),
     [(10, 9, 0.25, 0.8, 3), (20, 19, 0.28, 1.0, 3), (12, 6, 0.6, 0.5, 10), (16, 1, 0.3, 0.4, 4), (3, 3, 0.6, 1.0, 10)],
 )
 def test_the_profile_equals_its_defining_sum(size, holding, flip, point, num_classes):
-    local = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip).local_delta(point)
-    charged = cut_off_delta(size, holding, flip, point, num_classes)
-    exact = min(local, naive(size, holding, flip, point, num_classes) + charged)
+    exact = defined(size, holding, flip, point, num_classes)
     found = planning.roster_profile(size, holding, flip, point, num_classes=num_classes)
-    assert exact * (1 - 1e-9) - 1e-13 <= found <= exact * (1 + 1e-9) + 1e-13
+    assert (
+        exact * (1 - 1e-9) - 1e-13 <= found <= exact * (1 + 1e-3)
+    )  # late members: the rarest numbers of reports are rounded up
     assert planning.roster_fits(size, holding, flip, point, found * (1 + 1e-9), num_classes=num_classes)
     assert not planning.roster_fits(size, holding, flip, point, found * 0.99, num_classes=num_classes)
 
@@ -93,13 +103,11 @@ def test_plans_of_random_rosters_hold_by_the_sum_over_all_pools_and_are_nearly_t
         size, loss = rng.randint(2, 14), rng.choice([0.0, 0.05, 0.3])
         epsilon = math.exp(rng.uniform(math.log(0.3), math.log(6)))
         plan = planning.plan_roster(size, epsilon, loss, num_classes=num_classes)
-
-        def delta(flip, size=size, holding=plan.holding_minimum, epsilon=epsilon, num_classes=num_classes):
-            charged = cut_off_delta(size, holding, flip, epsilon, num_classes)
-            local = Classes(cluster_size=size, num_classes=num_classes, flip_probability=flip).local_delta(epsilon)
-            return min(local, naive(size, holding, flip, epsilon, num_classes) + charged)
-
-        assert delta(plan.flip_probability) <= plan.delta < delta(0.99 * plan.flip_probability)
+        planned, fewer = (
+            defined(size, plan.holding_minimum, share * plan.flip_probability, epsilon, num_classes)
+            for share in (1, 0.99)
+        )
+        assert planned <= plan.delta < fewer
 
 
 def test_a_plan_for_three_classes_holds_by_the_exact_distribution_of_the_reports():
@@ -108,11 +116,10 @@ def test_a_plan_for_three_classes_holds_by_the_exact_distribution_of_the_reports
     assert 0.7 < multiclass.three_categories(classes).epsilon(plan.delta) <= 1.0
 
 
-@pytest.mark.parametrize(("size", "num_classes", "flip"), [(100, 3, 0.17085), (300, 10, 0.38485), (1000, 3, 0.042312)])
+@pytest.mark.parametrize(("size", "num_classes", "flip"), [(100, 3, 0.17438), (300, 10, 0.3909), (1000, 3, 0.042891)])
 def test_plans_of_larger_rosters_are_those_that_bisection_found(size, num_classes, flip):
-    assert planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes).flip_probability == pytest.approx(
-        flip, rel=1e-4
-    )
+    plan = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes)
+    assert plan.flip_probability == pytest.approx(flip, rel=1e-4)
 
 
 def test_the_guarantee_for_two_classes_does_not_hold_for_three():
@@ -132,8 +139,7 @@ def test_a_plan_fits_and_a_smaller_flip_does_not(num_classes, size, target):
 
 
 def test_cells_and_the_divergence_of_a_shuffle_only_raise_the_bound(monkeypatch):
-    question = (150, 143, 0.3, 0.3)
-    fine = planning.roster_profile(*question, num_classes=3)
+    fine = ClassRoster(150, 143, 0, 3).delta(0.3, 0.3)
     for name, value in (("FINE", 8), ("LARGEST_N", 5), ("REPORT_CELLS", 2)):
         with monkeypatch.context() as coarser:
             coarser.setattr(multiclass_rosters, name, value)

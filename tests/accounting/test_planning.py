@@ -5,11 +5,13 @@ import random
 
 import pytest
 
+from accounting.exact_reports import late_delta
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.cluster import profile
 from p2p_labeldp.accounting.distributions.binomial import pmf
 from p2p_labeldp.accounting.distributions.exact_loss import local_delta
 from p2p_labeldp.accounting.probes import cut_off_delta
+from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.accounting.two_class_rosters import TwoClassRoster
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 
@@ -32,9 +34,11 @@ def naive_roster_delta(size, holding, flip_probability, point):
     (12, 6, 0.2, 0.5), (15, 1, 0.3, 0.2), (8, 8, 0.001, 3.0)
 ])  # fmt: skip
 def test_the_roster_profile_equals_its_defining_sum(size, holding, flip_probability, point):
-    exact = naive_roster_delta(size, holding, flip_probability, point)
-    exact += cut_off_delta(size, holding, flip_probability, point)
-    exact = min(exact, local_delta(flip_probability, point))
+    missing = naive_roster_delta(size, holding, flip_probability, point)
+    missing += cut_off_delta(size, holding, flip_probability, point)
+    late = max(late_delta(size, ready, size, flip_probability, point) for ready in range(holding, size + 1))
+    late += cut_off_delta(size, holding, flip_probability, point, case=Case.LATE)
+    exact = min(max(missing, late), local_delta(flip_probability, point))
     found = planning.roster_profile(size, holding, flip_probability, point)
     assert exact * (1 - 1e-12) <= found <= exact * (1 + 1e-9) + 1e-15
 

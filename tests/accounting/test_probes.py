@@ -1,12 +1,15 @@
 """Number of probes, probability that they pass, and the term of delta that covers every enumerated arrangement."""
 
 import itertools
+import math
+from collections import Counter
 
 import numpy as np
 import pytest
 from scipy.stats import binom
 
 from p2p_labeldp.accounting import planning, probes
+from p2p_labeldp.accounting.roster_cases import Case
 
 
 @pytest.mark.parametrize(
@@ -23,7 +26,7 @@ def test_one_probe_may_stay_without_a_reply_and_more_only_at_a_higher_tolerated_
 
 
 @pytest.mark.parametrize(("size", "holding"), [(9, 9), (9, 8), (10, 7)])
-def test_the_probability_that_probes_pass_is_that_of_all_equally_likely_draws(size, holding):
+def test_the_probability_that_the_probes_of_an_earlier_peer_pass_is_that_of_all_equally_likely_draws(size, holding):
     number, silence = probes.number_of_probes(size, holding), probes.tolerated_silence(size, holding)
     for reachable in range(1, size + 1):
         others, passed = range(1, size), 0
@@ -35,50 +38,158 @@ def test_the_probability_that_probes_pass_is_that_of_all_equally_likely_draws(si
         assert probes.pass_probability(size, holding, reachable) == pytest.approx(passed / len(draws), abs=1e-12)
 
 
+def enumerated(size, holding, reachable, not_ready):
+    """Returns the probability that peer 0 reports each member's label, and that it is ready and holds an answer.
+
+    The first ``reachable`` members reply and are ready. The next ``not_ready`` ones reply, but are not ready.
+    """
+    number, silence = min(probes.number_of_probes(size, holding), size - 2), probes.tolerated_silence(size, holding)
+    replying, reported, holds = reachable + not_ready, Counter(), 0.0
+    for selected in range(size):
+        firsts = [selected] if selected else range(1, size)
+        for first in firsts:
+            draws = list(itertools.combinations(set(range(1, size)) - {first}, number))
+            weight = 1 / (size * len(firsts) * len(draws))
+            for draw in draws:
+                holds += weight * (selected < replying and sum(member >= replying for member in draw) <= silence)
+                if max((first, *draw)) < replying and selected < reachable:
+                    reported[selected] += weight * (sum(member >= reachable for member in draw) <= silence)
+    return [reported[member] for member in range(reachable)], holds
+
+
+@pytest.mark.parametrize(("size", "holding"), [(2, 1), (3, 2), (7, 6), (10, 9), (11, 10), (12, 10)])
+def test_the_weights_of_the_labels_are_those_of_all_selections_stand_ins_and_probes(size, holding):
+    for reachable in range(1, size + 1):
+        (own, *others), _ = enumerated(size, holding, reachable, min(size - holding, size - reachable))
+        weights = probes._label_weights(size, holding, np.array(float(reachable)))
+        assert [own, *others] == pytest.approx([weights[0], *[weights[1]] * len(others)], abs=1e-12)
+
+
+@pytest.mark.parametrize(("size", "holding"), [(10, 9), (12, 10), (12, 9)])
+def test_the_added_delta_covers_both_draws_each_victim_and_each_number_of_members_that_are_not_ready(size, holding):
+    missing, reports = size - holding, []
+    for reachable in range(1, size):
+        for not_ready in range(min(missing, size - reachable) + 1):
+            weights, holds = enumerated(size, holding, reachable, not_ready)
+            reports += [(weight, sum(weights) - weight, holds) for weight in weights[:2]]
+        earlier = float(probes.pass_probability(size, holding, reachable)) / size
+        reports.append((earlier, (reachable - 1) * earlier, holds))
+    for flip, epsilon in [(0.07, 1.0), (0.03, 2.0), (0.008, 3.0)]:
+        ratio = math.exp(epsilon)
+        needed = (missing + 1) * max(
+            (victim * (1 - flip) + rest * flip - ratio * (victim + rest) * flip) / max(1 - holds, 1 / size)
+            for victim, rest, holds in reports
+        )
+        assert (
+            needed - 1e-12 <= probes.cut_off_delta(size, holding, flip, epsilon, case=Case.LATE) <= 2 * max(needed, 0)
+        )
+
+
+@pytest.mark.parametrize("size", [20, 100, 1500, 40_000])
+def test_the_added_delta_is_never_below_the_earlier_one(size):
+    for loss, epsilon, flips in itertools.product((0.05, 0.3), (0.5, 1.0, 3.0), (0.1, 1.0, 5.0)):
+        roster = (size, planning.holding_minimum(size, loss), flips / size, epsilon)
+        earlier, missing, late = (
+            probes.cut_off_delta(*roster, case=case) for case in (Case.EARLIER, Case.MISSING, Case.LATE)
+        )
+        assert earlier <= missing <= late
+
+
 def ones(members, flip):
     """Distribution of the ones among the flipped labels of ``members`` members whose label is 0."""
     return binom.pmf(np.arange(members + 1), members, flip)
 
 
-def delta_of_reports(pool, reachable, flip, epsilon, usual, cut_off):
+def delta_of_reports(pool, reachable, flip, epsilon, usual, cut_off, own=1.0):
     """Exact delta of ``usual`` reports from the whole pool and ``cut_off`` reports from ``reachable`` of its members.
 
-    The peer whose label is in question is one of the reachable members; all other labels are 0.
+    The peer whose label is in question is one of the reachable members; all other labels are 0. In the reports of the
+    cut-off peers, its label has ``own`` times the weight of another one.
     """
     near, far = ones(reachable - 1, flip), ones(pool - reachable, flip)
-    both = []
-    for kept in (1 - flip, flip):  # the flipped label is 1 with this probability
-        both.append(np.zeros((usual + 1, cut_off + 1)))
-        for ones_near, weight in enumerate(np.convolve(near, [1 - kept, kept])):
-            shares = (ones_near + np.arange(far.size)) / pool
-            of_usual = far @ binom.pmf(np.arange(usual + 1), usual, shares[:, None])
-            both[-1] += weight * np.outer(of_usual, binom.pmf(np.arange(cut_off + 1), cut_off, ones_near / reachable))
-    label_1, label_0 = both
-    ratio = np.exp(epsilon)
+    others = np.arange(reachable)[:, None]
+    given = []
+    for bit in (0, 1):  # its flipped label
+        shares = (others + bit + np.arange(far.size)) / pool
+        of_usual = far @ binom.pmf(np.arange(usual + 1), usual, shares[:, :, None])
+        of_cut_off = binom.pmf(np.arange(cut_off + 1), cut_off, (others + own * bit) / (reachable - 1 + own))
+        given.append((near[:, None] * of_usual).T @ of_cut_off)
+    return divergence(*given, flip, epsilon)
+
+
+def divergence(zero, one, flip, epsilon):
+    """Delta in the worse direction, from the distributions of the reports if the victim's flipped label is 0 and 1."""
+    label_0, label_1, ratio = (1 - flip) * zero + flip * one, flip * zero + (1 - flip) * one, np.exp(epsilon)
     return max(np.maximum(label_1 - ratio * label_0, 0).sum(), np.maximum(label_0 - ratio * label_1, 0).sum())
 
 
-def arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, passes):
-    """Delta of a round in which ``cut_off`` peers reach only ``reachable`` members and ``pool`` members answer."""
+def arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, victim, other):
+    """Delta of a round in which ``cut_off`` peers reach only ``reachable`` members and ``pool`` members answer.
+
+    Each of these peers reports the victim's label with probability ``victim``, and each other one with ``other``.
+    """
     total = 0.0
     for reports in range(cut_off + 1):
-        weight = binom.pmf(reports, cut_off, passes * reachable / size)
+        weight = binom.pmf(reports, cut_off, victim + (reachable - 1) * other)
         for usual in range(max(holding - reports, 0), size - cut_off + 1):
             both = weight * binom.pmf(usual, size - cut_off, pool / size)
             if both > 1e-9:
-                total += both * delta_of_reports(pool, reachable, flip, epsilon, usual, reports)
+                total += both * delta_of_reports(pool, reachable, flip, epsilon, usual, reports, victim / other)
     return total
 
 
-@pytest.mark.parametrize(("epsilon", "flip"), [(1.0, 0.059582), (1.5, 0.023173), (2.5, 0.0057837)])
+@pytest.mark.parametrize(("epsilon", "flip"), [(1.0, 0.059582), (1.5, 0.024237), (2.5, 0.0060914)])
 def test_a_learner_that_cuts_peers_off_stays_within_delta_and_would_not_without_probes(epsilon, flip):
     size, holding, delta = 20, 19, 1 / 400
-    assert planning.plan_roster(size, epsilon, 0.05).flip_probability == flip  # the charge is in it
+    assert planning.plan_roster(size, epsilon, 0.05).flip_probability == flip  # the added delta is in it
     for cut_off, pool, reachable in itertools.product((1, 3), (20, 19), (8, 13, 18)):
-        arrangement = (size, holding, flip, epsilon, pool, reachable, cut_off)
-        passes = float(probes.pass_probability(size, holding, reachable))
-        assert arranged_delta(*arrangement, passes) <= delta
-    assert arranged_delta(size, holding, flip, epsilon, 20, 1, 1, 1.0) > 10 * delta  # no probes, one peer on its own
+        earlier = float(probes.pass_probability(size, holding, reachable)) / size
+        own, other = map(float, probes._label_weights(size, holding, np.array(float(reachable))))
+        rest = ((reachable - 2) * other + own) / (reachable - 1)  # if the victim is not the cut-off peer
+        for weights in ((earlier, earlier), (own, other), (other, rest)):
+            assert arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, *weights) <= delta
+            if cut_off == 1:  # with a late member, no minimum number of reports stops the round
+                assert arranged_delta(size, 0, flip, epsilon, holding, reachable, cut_off, *weights) <= delta
+    without_probes = (1 / size, 1 / size)  # one peer on its own
+    assert arranged_delta(size, holding, flip, epsilon, 20, 1, 1, *without_probes) > 10 * delta
+
+
+def delta_with_own_weight(pool, flip, epsilon, own, other):
+    """Exact delta if each of ``pool`` members reports its own label with probability ``own``, and a given other one
+    with ``other``. The learner sees the victim's report apart from the rest, whose true labels are 0."""
+    reports, total = own + (pool - 1) * other, 0.0
+    for reporters in range(pool):
+        weight = binom.pmf(reporters, pool - 1, reports)
+        if weight < 1e-9:
+            total += weight
+            continue
+        given = np.zeros((2, 3, reporters + 1))  # by the victim's flipped label, its report and the reported ones
+        among, rest = ones(reporters, flip), ones(pool - 1 - reporters, flip)
+        for bit, (a, b) in itertools.product((0, 1), np.argwhere(np.outer(among, rest) > 1e-12)):
+            share = (a + b + bit) * other / reports
+            seen = np.convolve(ones(a, min(1, share + (own - other) / reports)), ones(reporters - a, min(1, share)))
+            one = (a + b) * other + bit * own
+            given[bit] += among[a] * rest[b] * np.outer([1 - reports, reports - one, one], seen)
+        total += weight * divergence(*given, flip, epsilon)
+    return total
+
+
+@pytest.mark.parametrize("epsilon", [0.5, 2.0])
+def test_the_weight_of_the_own_label_changes_delta_by_less_than_the_missing_reports(epsilon):
+    size, holding = 20, 18
+    plan = planning.plan_roster(size, epsilon, 0.1)
+    own, other = map(float, probes._label_weights(size, holding, np.array(float(holding))))
+    equal, found = (delta_with_own_weight(holding, plan.flip_probability, epsilon, w, other) for w in (other, own))
+    assert own > other
+    assert found == pytest.approx(equal, rel=0.05)
+    assert found < plan.delta
+
+
+def test_the_own_label_is_at_most_a_thousandth_more_probable_than_another_if_a_twentieth_of_the_members_is_missing():
+    for size in (*range(20, 400), 1000, 10_000):
+        holding = planning.holding_minimum(size, 0.05)
+        own, other = probes._label_weights(size, holding, np.arange(holding, size + 1.0))
+        assert np.all((own > (1 - 1e-12) * other) & (own < 1.001 * other))
 
 
 def test_nothing_is_charged_up_to_epsilon_1_at_the_usual_tolerated_loss():

@@ -14,7 +14,9 @@ from p2p_labeldp.results import privacy_curves
 def test_curves_agree_with_the_accountant():
     for at in (0.0, 0.5, 1.0, 2.0):
         assert privacy_curves.pure(math.log(4), at) == pytest.approx(local_delta(0.2, at))
-    one = cluster(size=25, flip_probability=0.051912, epsilon=1.0, delta=1 / 625, local_epsilon=2.904897347632214)
+    one = cluster(
+        size=25, flip_probability=0.052703, epsilon=1.0, delta=1 / 625, local_epsilon=math.log(1 / 0.052703 - 1)
+    )
     run = kept(changed(clusters=[cluster(), one]), happened=[])
     found = privacy_curves.profile(run)
     assert found.cluster is one

@@ -21,6 +21,8 @@ j1..j2. One distribution bounds the whole block, because of three facts:
 A block whose bound is too large is cut in two. A single pool with a single count is decided with (almost) all N as
 nodes. With t colluders (``planning``), 2t members are known to the learner: ``low`` is smaller by 2t.
 
+With late members (``planning``), the only pool has h members, and any number of reports can arrive.
+
 Truncation is accounted for: a distribution whose computed values sum to 1 - x adds at most x (1 - f - e^eps f) to
 delta.
 """
@@ -57,6 +59,7 @@ class Rosters:
         room: Largest allowed delta of the reports, above 0.
         epsilon: Epsilon at which delta is evaluated, at least 0.
         known: Number of members whose flipped labels the learner knows.
+        late: Whether to check the case of late members instead of missing ones.
     """
 
     size: Ints
@@ -65,6 +68,7 @@ class Rosters:
     room: Floats
     epsilon: float
     known: int = 0
+    late: bool = False
 
 
 def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
@@ -74,7 +78,7 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
     the minority label. The first number is 0 if the roster meets its limit in every case.
     """
     pools, unlike = np.zeros_like(rosters.size), np.zeros_like(rosters.size)
-    blocks = _first_blocks(rosters, lowest_pools(rosters.size, rosters.holding, rosters.room))
+    blocks = _first_blocks(rosters, *pool_range(rosters.size, rosters.holding, rosters.room, late=rosters.late))
     while blocks.shape[1]:
         holds = _ratios(rosters, blocks) <= 1  # false if an overflow gave NaN
         roster, first, last, least, most = blocks[:, ~holds]
@@ -101,7 +105,8 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
 
     The bound covers two data sets: all members besides the victim have the same label, or ``unlike`` of them differ.
     The worse data set is taken separately for each number of reports. This is stricter than taking the worse total, and
-    peers that run earlier versions check their roster this way.
+    peers that run earlier versions check their roster this way. They do not check late members, so there the total
+    is enough.
 
     Args:
         rosters: Parameters of all rosters.
@@ -117,11 +122,16 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
         counts = np.concatenate(
             (np.zeros_like(unlike[part]), np.minimum(unlike[part], (low[: len(low) // 2] - 1) // 2))
         )
-        nodes = _every_node(rosters.size[i], rosters.holding[i], rosters.known)
-        by_node = np.maximum(*_deltas(rosters, i, low, last, counts, nodes))
-        worst = np.maximum(*np.split(by_node, 2)).sum(axis=1)
+        nodes = _every_node(rosters, i, low)
+        by_node = np.reshape(_deltas(rosters, i, low, last, counts, nodes), (4, len(i) // 2, -1))
+        worst = by_node.sum(axis=2).max(axis=0) if rosters.late else by_node.max(axis=0).sum(axis=1)
         deltas[part] = worst + rounding(rosters.size[roster[part]])
     return deltas
+
+
+def pool_range(size: Ints, holding: Ints, room: Floats, *, late: bool) -> tuple[Ints, Ints]:
+    """Returns, for each roster, the smallest and the largest pool at which delta must be checked."""
+    return (holding, holding) if late else (lowest_pools(size, holding, room), size)
 
 
 def lowest_pools(size: Ints, holding: Ints, room: Floats) -> Ints:
@@ -142,14 +152,14 @@ def lowest_pools(size: Ints, holding: Ints, room: Floats) -> Ints:
     return np.maximum(1, np.ceil(low * size).astype(np.int64))
 
 
-def _first_blocks(rosters: Rosters, lowest: Ints) -> Ints:
+def _first_blocks(rosters: Rosters, lowest: Ints, highest: Ints) -> Ints:
     blocks = []
     for least, most, parts in FIRST_BLOCKS:
         start = np.maximum(lowest, 2 * least + 1 + rosters.known * (least > 0))
-        roster = np.flatnonzero(start <= rosters.size)
+        roster = np.flatnonzero(start <= highest)
         if not len(roster):
             continue
-        start, width = start[roster], rosters.size[roster] + 1 - start[roster]
+        start, width = start[roster], highest[roster] + 1 - start[roster]
         edges = start[:, None] + width[:, None] * np.arange(parts + 1) // parts
         first, last = edges[:, :-1].ravel(), edges[:, 1:].ravel() - 1
         full = first <= last
@@ -172,8 +182,8 @@ def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
     for start in range(0, len(roster), BATCH):
         part = order[start : start + BATCH]
         i = roster[part]
-        if every:
-            nodes = _every_node(rosters.size[i], rosters.holding[i], rosters.known)
+        if every or rosters.late:
+            nodes = _every_node(rosters, i, low[part])
         else:
             nodes = _nodes(rosters.size[i], rosters.holding[i], low[part], last[part], rosters.epsilon)
         zeros, ones = _deltas(rosters, i, low[part], last[part], least[part], nodes)
@@ -189,7 +199,8 @@ def rounding(size: Ints) -> Floats:
 
 def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints, nodes: Ints) -> tuple[Floats, Floats]:
     """Returns what each number of reports in ``nodes`` adds to the bound on delta, for majority label 0 and 1."""
-    weights = _weights(rosters.size[roster], rosters.holding[roster], low, last, nodes)
+    needed = np.zeros_like(roster) if rosters.late else rosters.holding[roster]
+    weights = _weights(rosters.size[roster], needed, low, last, nodes)
     weights[nodes == 0] = 0.0  # without reports, nothing is revealed
     cut = np.maximum(CUT * rosters.room[roster], 1e-300)
     flip = rosters.flip[roster]
@@ -197,17 +208,22 @@ def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints,
     return zeros * weights, ones * weights
 
 
-def _every_node(size: Ints, holding: Ints, known: int) -> Ints:
-    """Returns the numbers of reports to evaluate: ``holding`` - 1 to ``size``, in at most ``MANY_NODES`` steps.
+def _every_node(rosters: Rosters, roster: Ints, low: Ints) -> Ints:
+    """Returns the numbers of reports to evaluate: h - 1 to s, in at most ``MANY_NODES`` steps.
 
-    If the learner knows the flipped labels of ``known`` members, the range starts lower: their answers are not counted.
+    If the learner knows the flipped labels of some members, the range starts lower: their answers are not counted. With
+    late members it starts more than four standard deviations below ``low``, the expected number.
     """
-    below = 1 + (known + math.ceil(6 * math.sqrt(known)) if known else 0)
-    start = np.maximum(0, holding - below)
+    size, known = rosters.size[roster], rosters.known
+    if rosters.late:
+        start = np.maximum(0, low - 2 - np.ceil(4 * np.sqrt(size - low)).astype(np.int64))
+    else:
+        start = np.maximum(0, rosters.holding[roster] - 1 - known - math.ceil(6 * math.sqrt(known)))
     span = size - start
     count = min(int(span.max()), MANY_NODES) + 1
     steps = np.arange(count) if count <= MANY_NODES else -(-span[:, None] * np.arange(count) // MANY_NODES)
-    return np.minimum(start[:, None] + steps, size[:, None])
+    nodes: Ints = np.minimum(start[:, None] + steps, size[:, None])
+    return nodes
 
 
 def _nodes(size: Ints, holding: Ints, low: Ints, last: Ints, epsilon: float) -> Ints:

@@ -204,7 +204,7 @@ class JoinPhase:
                     holding_minimum=terms.holding_minimum,
                     num_classes=len(peer.opened.label_space),
                     flip_probability=None if terms.is_for_sum else terms.flip_probability,
-                    epsilon=peer.opened.manifest.target_epsilon,
+                    epsilon=roster.met_target(pending, peer.opened),
                     delta=terms.delta,
                     local_epsilon=local_epsilon,
                     colluders=colluders,

@@ -3,6 +3,9 @@
 A statement that claims a weaker guarantee than the calculated one fails as well, except that the epsilon against an
 adversary may be up to ``EARLIER`` times too large. Numbers may differ by ``TOLERANCE``, because the last digit of
 mathematical functions differs between computers.
+
+Version 0.1.0 left late members out (``accounting.planning``). Its statements are checked by its own formula, and the
+corrected epsilons are printed beside the stated ones.
 """
 
 from __future__ import annotations
@@ -26,6 +29,7 @@ from p2p_labeldp.results.statement.content import Engine, StatedCluster, Stateme
 
 TOLERANCE = 1e-9
 EARLIER = 1.06  # version 0.1.0 stated up to 6 % more than necessary for a learner with colluders: still true
+_WITHOUT_LATE_MEMBERS = "0.1.0"
 MAX_CLUSTER_SIZE = 10**7
 """Largest cluster that is calculated, so that a file cannot cause unlimited work."""
 
@@ -46,13 +50,15 @@ def checks(statement: Statement) -> Iterator[Check]:
         yield _flips(statement, config)
     elif statement.has_groups:
         yield _holding_minima(statement, config)
+    earlier = resampled and statement.versions.get("p2p_labeldp") == _WITHOUT_LATE_MEMBERS
     try:
-        clusters, views = _calculated(statement, config)
+        clusters, views = _calculated(statement, config, late_members=not earlier)
+        corrected = _calculated(statement, config, late_members=True) if earlier else (clusters, views)
     except (LabelDPError, ValueError, ArithmeticError) as exc:
         yield failed("epsilons", f"cannot be calculated from the stated values: {exc}")
         return
-    yield _epsilons(statement, clusters, config, sized=resampled or statement.has_groups)
-    yield _views(statement, views)
+    yield _epsilons(statement, clusters, corrected[0], config, sized=resampled or statement.has_groups)
+    yield _views(statement, views, corrected[1])
 
 
 def _terms(statement: Statement) -> str:
@@ -111,7 +117,9 @@ def _flips(statement: Statement, config: Config) -> Check:
     return passed("flips", f"at least {least:.5g}" + (", as configured" if given is not None else ""))
 
 
-def _calculated(statement: Statement, config: Config) -> tuple[list[ClusterResult], list[ViewResult]]:
+def _calculated(
+    statement: Statement, config: Config, *, late_members: bool
+) -> tuple[list[ClusterResult], list[ViewResult]]:
     classes, sizes = statement.num_classes, [cluster.size for cluster in statement.clusters]
     if statement.mechanism.kind == feature_sums.KIND:
         planned = feature_sums.configured(config.mechanism, num_classes=classes, peers=sum(sizes))
@@ -123,8 +131,8 @@ def _calculated(statement: Statement, config: Config) -> tuple[list[ClusterResul
             return masked_rounds.of_rosters(mechanism, {group.id: group.size for group in statement.clusters})
         return central_mechanisms.of_clusters(mechanism, sizes), central_mechanisms.of_views(mechanism, sizes)
     rosters = [_roster(cluster, config) for cluster in statement.clusters]
-    clusters = round_guarantees.of_clusters(rosters, config, classes)
-    return clusters, round_guarantees.of_views(rosters, clusters, config, classes)
+    clusters = round_guarantees.of_clusters(rosters, config, classes, late_members=late_members)
+    return clusters, round_guarantees.of_views(rosters, clusters, config, classes, late_members=late_members)
 
 
 def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
@@ -141,7 +149,9 @@ def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
     )
 
 
-def _epsilons(statement: Statement, clusters: list[ClusterResult], config: Config, *, sized: bool) -> Check:
+def _epsilons(
+    statement: Statement, clusters: list[ClusterResult], corrected: list[ClusterResult], config: Config, *, sized: bool
+) -> Check:
     for stated, found in zip(statement.clusters, clusters, strict=True):
         for name in ("flip_probability", "delta", "epsilon", "local_epsilon"):
             calculated, claimed = getattr(found, name), getattr(stated, name)
@@ -151,16 +161,26 @@ def _epsilons(statement: Statement, clusters: list[ClusterResult], config: Confi
         if stated.id != found.id or (not sized and stated.holding_minimum is not None):
             return failed("epsilons", f"cluster {stated.id}: its values do not fit the mechanism")
     target = config.mechanism.target_epsilon
-    worst = max((cluster.epsilon for cluster in clusters), default=0.0)
+    worst = _largest(clusters)
+    text = f"at most {_number(worst)} against the learner alone, calculated again for each cluster"
     if target is not None and not worst <= target * (1 + TOLERANCE):
-        return failed("epsilons", f"{worst:g} calculated, above the target {target:g}")
-    return passed("epsilons", f"at most {_number(worst)} against the learner alone, calculated again for each cluster")
+        # This version can finish a round whose rosters the earlier one has signed. It states their true epsilon.
+        if not _largest(_calculated(statement, config, late_members=False)[0]) <= target * (1 + TOLERANCE):
+            return failed("epsilons", f"{worst:g} calculated, above the target {target:g}")
+        text += f"; above the target {target:g}, because the flips are those of version {_WITHOUT_LATE_MEMBERS}"
+    if (true := _largest(corrected)) > worst:
+        text += f"; corrected: {_number(true)}, because version {_WITHOUT_LATE_MEMBERS} left late members out"
+    return passed("epsilons", text)
 
 
-def _views(statement: Statement, views: list[ViewResult]) -> Check:
+def _largest(clusters: list[ClusterResult]) -> float:
+    return max((cluster.epsilon for cluster in clusters), default=0.0)
+
+
+def _views(statement: Statement, views: list[ViewResult], corrected: list[ViewResult]) -> Check:
     names = {view.view for view in statement.views}
     if site_views.SITE in names:
-        views = site_views.among_sites(views, relay=site_views.RELAY in names)
+        views, corrected = (site_views.among_sites(one, relay=site_views.RELAY in names) for one in (views, corrected))
     for stated, found in zip_longest(statement.views, views):
         if stated is None or found is None or stated.view != found.view:
             return failed("views", f"calculated for {', '.join(view.view for view in views)}, but others are stated")
@@ -171,7 +191,10 @@ def _views(statement: Statement, views: list[ViewResult]) -> Check:
             if claimed != calculated and (name == "method" or not _same(claimed, calculated)):
                 text = f"{stated.view}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("views", text)
-    texts = (f"{view.view} {_number(view.epsilon)} at {_number(view.delta)}" for view in ordered(views))
+    texts = []
+    for view, true in zip(ordered(views), ordered(corrected), strict=True):
+        correction = f" (corrected: {_number(true.epsilon)})" if true.epsilon > view.epsilon else ""
+        texts.append(f"{view.view} {_number(view.epsilon)}{correction} at {_number(view.delta)}")
     return passed("views", "; ".join(texts))
 
 

@@ -1,0 +1,99 @@
+"""A roster's delta covers members that answer requests, but are not ready in time."""
+
+import math
+from fractions import Fraction
+from itertools import product
+
+import numpy as np
+import pytest
+from scipy.stats import binom
+
+from accounting import brute_force
+from accounting.exact_reports import deltas_by_reports, late_delta
+from p2p_labeldp.accounting import planning, probes
+from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.accounting.two_class_rosters import TwoClassRoster
+
+
+@pytest.mark.parametrize(("size", "epsilon"), [(40, 0.5), (35, 1.0), (20, 2.0)])
+def test_a_plan_covers_late_members_and_that_of_the_earlier_formula_does_not(size, epsilon):
+    plan, earlier = (planning.plan_roster(size, epsilon, 0.05, late_members=late) for late in (True, False))
+    holding = plan.holding_minimum
+    added = probes.cut_off_delta(size, holding, plan.flip_probability, epsilon, case=Case.LATE)
+    worst = max(late_delta(size, ready, size, plan.flip_probability, epsilon) for ready in range(holding, size + 1))
+    assert 0.998 * plan.delta < worst + added <= plan.delta
+    added = probes.cut_off_delta(size, holding, earlier.flip_probability, epsilon, case=Case.EARLIER)
+    assert late_delta(size, holding, holding, earlier.flip_probability, epsilon) + added > 1.01 * plan.delta
+
+
+@pytest.mark.parametrize(("num_classes", "colluders"), [(2, 0), (2, 1), (3, 0)])
+def test_every_flip_and_selection_with_a_late_member_stays_within_the_late_case(num_classes, colluders):
+    size, ready, flip, ratio = 4, 3, Fraction(1, 8), Fraction(3, 2)
+    lost = 0
+    for others in product(range(num_classes), repeat=ready - 1):
+        first, second = (
+            brute_force.roster_view((victim, *others), flip, num_classes, size=size, holding=0, colluders=colluders)
+            for victim in (0, 1)
+        )
+        lost = max(lost, brute_force.divergence(first, second, ratio), brute_force.divergence(second, first, ratio))
+    question = (size, ready, float(flip), math.log(ratio))
+    late = planning._by_case(size, ready, colluders, num_classes, True)[-1]
+    assert late.case is Case.LATE
+    assert lost <= late.delta(*question[2:]) <= planning.roster_profile(*question, colluders, num_classes=num_classes)
+    if (num_classes, colluders) == (2, 0):
+        assert late.worst_pool(*question[2:]) == pytest.approx(float(lost), rel=1e-9)
+
+
+@pytest.mark.parametrize("colluders", [0, 1, 3])
+@pytest.mark.parametrize(("size", "holding", "flip", "epsilon"), [(40, 38, 0.13, 0.5), (150, 120, 0.01, 2.0)])
+def test_the_fast_check_and_the_bound_of_large_rosters_agree_with_the_exact_sum(
+    size, holding, flip, epsilon, colluders
+):
+    late = TwoClassRoster(size, holding, colluders, Case.LATE)
+    exact = late.delta(flip, epsilon)
+    assert late.fits(flip, epsilon, 1.002 * exact)
+    assert not late.fits(flip, epsilon, 0.9999 * exact)
+    assert exact <= late.bound(flip, epsilon, 1e-3 * exact)
+
+
+@pytest.mark.parametrize(
+    ("size", "epsilon", "num_classes", "flip"),
+    [(25, 1.0, 2, 0.051912), (20, 2.5, 2, 0.0057837), (100, 1.0, 3, 0.17085)],
+)
+def test_the_earlier_formula_gives_the_plans_of_the_earlier_release(size, epsilon, num_classes, flip):
+    plan = planning.plan_roster(size, epsilon, 0.05, num_classes=num_classes, late_members=False)
+    roster = (size, plan.holding_minimum)
+    assert plan.flip_probability == flip
+    assert planning.least_roster_flip(*roster, epsilon, plan.delta, num_classes=num_classes, late_members=False) == flip
+    assert planning.rosters_fit([plan], epsilon, [plan.delta], late_members=False) == [True]
+    assert planning.rosters_fit([plan], epsilon, [plan.delta]) == [False]
+    assert epsilon < planning.roster_epsilon(*roster, flip, plan.delta, num_classes=num_classes) < 1.05 * epsilon
+
+
+def test_a_flip_probability_grows_only_if_it_was_too_small_and_earlier_peers_accept_it():
+    sizes = range(2, 70, 3)
+    plans, before = (planning.plan_rosters(sizes, 1.0, 0.05, late_members=late) for late in (True, False))
+    deltas = [plan.delta for plan in plans]
+    assert [new == old for new, old in zip(plans, before, strict=True)] == planning.rosters_fit(before, 1.0, deltas)
+    assert all(new.flip_probability >= old.flip_probability for new, old in zip(plans, before, strict=True))
+    assert all(planning.rosters_fit(plans, 1.0, deltas, late_members=False))
+    assert plans != before
+
+
+@pytest.mark.parametrize(("size", "loss"), [(20, 0.05), (39, 0.1), (24, 0.25), (30, 0.5)])
+@pytest.mark.parametrize("epsilon", [0.5, 1.0, 4.0])
+def test_late_and_missing_members_together_stay_within_delta(size, loss, epsilon):
+    """Of the ready members, ``silent`` answer no request. A peer that probes one of them does not report.
+
+    At worst the round goes on exactly when there are the most reports, and the late members report too.
+    """
+    plan = planning.plan_roster(size, epsilon, loss)
+    holding, number = plan.holding_minimum, min(probes.number_of_probes(size, plan.holding_minimum), size - 2)
+    for pool in range(1, holding):
+        deltas = deltas_by_reports(pool, size, plan.flip_probability, epsilon)
+        for late in range(1, size - holding + 1):
+            silent = size - pool - late
+            passes = math.comb(size - 2 - min(silent, size - 2), number) / math.comb(size - 2, number)
+            goes_on = binom.sf(holding - 1, size - late, (pool + late) / size)
+            at_least = binom.sf(np.arange(-1, size + 1), size, passes * pool / size)
+            assert (-np.diff(np.minimum(at_least, goes_on)) @ deltas).max() <= plan.delta / 2

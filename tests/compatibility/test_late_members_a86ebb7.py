@@ -1,0 +1,83 @@
+"""Commit a86ebb7 left late members out of delta. Its statements and rosters can be used, at their true epsilon.
+
+``stored-a86ebb7/late-members/guarantee.json`` is from its ``run breast-cancer --engine population``.
+Never regenerate it.
+"""
+
+import dataclasses
+import json
+from functools import partial
+from pathlib import Path
+
+import pytest
+from protocol.scenes import Scene
+from results.statement.verdicts import why_not
+
+from p2p_labeldp import config, experiment
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.events import Outcome, Reason
+from p2p_labeldp.protocol import roster
+from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.results.run_directory import claimed
+from p2p_labeldp.results.statement import verify
+
+STORED = Path(__file__).with_name("stored-a86ebb7") / "late-members" / "guarantee.json"
+SIZE, TARGET = 20, 2.0
+
+
+def texts(path):
+    verdict = verify(path)
+    assert verdict.holds
+    return {check.name: check.text for check in verdict.checks}
+
+
+def changed(tmp_path, change):
+    document = json.loads(STORED.read_text())
+    change(document["statement"])
+    (tmp_path / "guarantee.json").write_text(json.dumps(document))
+    return tmp_path / "guarantee.json"
+
+
+def test_a_statement_verifies_with_the_corrected_epsilon_beside_the_stated_one():
+    said = texts(STORED)
+    assert "at most 1 against the learner alone" in said["epsilons"]
+    assert "corrected: 1.0146" in said["epsilons"]
+    assert "learner 1 (corrected: 1.0146" in said["views"]
+
+
+def test_the_same_numbers_fail_in_a_statement_of_this_version(tmp_path):
+    assert "epsilons" in why_not(changed(tmp_path, lambda stated: stated["versions"].update(p2p_labeldp="0.2.0")))
+
+
+def test_a_flip_probability_that_was_too_small_for_the_earlier_formula_still_fails(tmp_path):
+    assert "epsilons" in why_not(changed(tmp_path, lambda stated: stated["clusters"][0].update(flip_probability=0.05)))
+
+
+@pytest.fixture
+def _earlier_learner(monkeypatch):
+    monkeypatch.setattr(roster, "_plan", roster._plan.__wrapped__)  # without its cache
+    monkeypatch.setattr(planning, "plan_roster", partial(planning.plan_roster, late_members=False))
+
+
+@pytest.mark.usefixtures("_earlier_learner")
+@pytest.mark.parametrize(
+    ("limit", "end"),
+    [(None, (Outcome.REPORTED, None)), (2.1, (Outcome.REPORTED, None)), (TARGET, (Outcome.REFUSED, Reason.POLICY))],
+)
+def test_a_peer_accepts_an_earlier_roster_unless_its_true_epsilon_is_above_the_peers_limit(study_of, limit, end):
+    study = study_of(seed=3, sizes=(SIZE,), target_epsilon=TARGET)
+    scene = Scene(study, own=lambda _, party: dataclasses.replace(party, policy=Policy(epsilon=limit))).play()
+    assert scene.ends() == dict.fromkeys(range(SIZE), end)
+    (signed,) = scene.collector.rosters.values()
+    accepted, opened = roster.reopen(signed.envelope, keys=scene.rings[0]), scene.collector.opened
+    assert roster.met_target(accepted, opened) is None  # so a peer prints the epsilon that it computes
+
+
+@pytest.mark.usefixtures("_earlier_learner")
+def test_a_round_with_earlier_rosters_states_their_true_epsilon_and_verifies(tmp_path):
+    done = experiment.run(config.load("breast-cancer"), engine="population", seed=0)
+    with claimed(tmp_path / "run") as directory:
+        experiment.keep(done, directory)
+    said = texts(tmp_path / "run")["epsilons"]
+    assert said.startswith("at most 1.0146")
+    assert "above the target 1" in said
