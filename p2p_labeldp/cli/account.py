@@ -9,6 +9,7 @@ import typer
 
 from p2p_labeldp.cli import account_central, account_federated, account_reconstruction
 from p2p_labeldp.cli.output.answers import (
+    EVERYONE,
     Json,
     answer,
     check_colluders,
@@ -34,11 +35,12 @@ Example:
 RESAMPLING_HELP = """Guarantee of one cluster whose members report each other's flipped labels.
 
 Epsilon holds against the learner alone, delta is 1/s^2 unless given. The table also has the guarantees against other
-adversaries, such as a learner that colludes with members: one member, or --colluders. Without --delta, this guarantee
-is stated at 1/s^2 plus the probability that a colluding member receives the protected label unchanged.
+adversaries, such as a learner with members that follow the protocol: one member, or --colluders. Without --delta, this
+guarantee is stated at 1/s^2 plus the probability that such a member receives the protected label unchanged. Against a
+malicious member, only the local epsilon holds.
 
-Without --colluders it is left out if no accountant covers it, or if it takes long: above 20,000 members, or above 100
-with more than two classes.
+Without --colluders their row is left out if no accountant covers it, or if it takes long: above 20,000 members, or
+above 100 with more than two classes.
 
 Examples:
 
@@ -85,6 +87,7 @@ LARGE_CLUSTER_OF_CLASSES = 100
 """Largest product of members and rounds for which the guarantee against a coalition takes only seconds."""
 MAX_REPORTS = 10**8
 MAX_SIZE_OF_CLASSES, MAX_REPORTS_OF_CLASSES = 20_000, 200_000
+_LOCAL = {"epsilon exact": EVERYONE}
 
 Dimension = Annotated[int, typer.Option("--dimension", metavar="D", help="Number of parameters in the update.")]
 Level = Annotated[float, typer.Option("--epsilon", metavar="E", help="Local epsilon, 1e-6 to 1e5.")]
@@ -140,7 +143,8 @@ def resampling(
         return
     from p2p_labeldp.reports.terminal import answers
 
-    answer(record, *answers.accounted(record), as_json=False)
+    mechanism = "permute" if exchange == "permute" else "resampling"
+    answer(record, *answers.accounted(record, mechanism=mechanism), as_json=False)
 
 
 def _resampling_record(
@@ -268,7 +272,7 @@ def privunit2(
             epsilon=epsilon,
             calibration=calibration,  # type: ignore[arg-type]  # `calibrated` refuses any other text
         )
-        state(mechanism.summary(), as_json)
+        state(mechanism.summary(), as_json, _LOCAL)
 
 
 @app.command("privunit-inf", help=PRIVUNIT_INF_HELP)
@@ -277,7 +281,7 @@ def privunit_inf(dimension: Dimension, epsilon: Level, as_json: Json = False) ->
     from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
 
     with refusing():
-        state(PrivUnitInfinity.calibrated(dimension=dimension, epsilon=epsilon).summary(), as_json)
+        state(PrivUnitInfinity.calibrated(dimension=dimension, epsilon=epsilon).summary(), as_json, _LOCAL)
 
 
 @app.command("scalar", help=SCALAR_HELP)
@@ -295,7 +299,7 @@ def scalar(
 
     with refusing():
         mechanism = ScalarDP.calibrated(epsilon=epsilon, max_radius=max_radius, levels=levels)
-        state(mechanism.summary(radius), as_json)
+        state(mechanism.summary(radius), as_json, _LOCAL)
 
 
 @app.command("scalar-rel", help=SCALAR_REL_HELP)
@@ -304,7 +308,7 @@ def scalar_rel(epsilon: Level, max_radius: MaxRadius = 1.0, radius: Radius = Non
     from p2p_labeldp.updates.mechanisms.scalar import ScalarRelDP
 
     with refusing():
-        state(ScalarRelDP.calibrated(epsilon=epsilon, max_radius=max_radius).summary(radius), as_json)
+        state(ScalarRelDP.calibrated(epsilon=epsilon, max_radius=max_radius).summary(radius), as_json, _LOCAL)
 
 
 app.command("reconstruction", help=account_reconstruction.HELP)(account_reconstruction.command)

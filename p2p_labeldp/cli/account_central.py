@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import Json, refusing, state
+from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
 from p2p_labeldp.errors import ConfigurationError
 
 UNIFORM_RR_HELP = """UniformRR: K-ary randomized response for each label.
@@ -81,6 +81,7 @@ Examples:
 MAX_EPOCHS = 10_000
 LEAST_NOISE = 0.1
 """Smallest noise multiplier. Below it, the losses of one step fill the accountant's grid, and epsilon is above 100."""
+_OF_CURATOR = "anyone but the trusted curator"
 
 Classes = Annotated[int, typer.Option("--classes", metavar="K", help="Number of classes, 2 to 256.")]
 Redraw = Annotated[
@@ -104,7 +105,7 @@ def uniform_rr(
             mechanism = UniformRR(num_classes=classes, redraw_probability=redraw)
         else:
             mechanism = UniformRR.calibrated(num_classes=classes, epsilon=_given("--epsilon", epsilon, "--redraw"))
-        state(mechanism.summary(), as_json)
+        state(mechanism.summary(), as_json, {"epsilon": EVERYONE})
 
 
 def cluster_rr(
@@ -143,7 +144,7 @@ def cluster_rr(
                 redraw_probability=_given("--redraw", redraw, "--epsilon"),
                 single_count=classes == 2,
             )
-        state(mechanism.summary(), as_json)
+        state(mechanism.summary(), as_json, {"epsilon": _OF_CURATOR})
 
 
 def masked_counts(
@@ -183,7 +184,10 @@ def masked_counts(
             "colluders": group.colluders,
             "quorum": group.quorum,
         }
-        state(record, as_json)
+        adversaries = _of_sum(group.colluders)
+        if honest is not None:
+            adversaries["epsilon"] += f", if honest members add {honest} of the values"
+        state(record, as_json, adversaries)
 
 
 def masked_feature_sums(
@@ -215,7 +219,15 @@ def masked_feature_sums(
             "colluders": group.colluders,
             "quorum": group.quorum,
         }
-    state(record, as_json)
+    state(record, as_json, _of_sum(group.colluders))
+
+
+def _of_sum(malicious: int) -> dict[str, str]:
+    """Returns the adversary of each epsilon of a masked sum."""
+    from p2p_labeldp.reports.explanations import adversary
+
+    views = {"epsilon": f"learner+{malicious}" if malicious else "learner", "epsilon with all": "learner+all"}
+    return {line: f"the {adversary(view, 'masked_counts')[0]}" for line, view in views.items()}
 
 
 def dp_sgd(
@@ -254,7 +266,7 @@ def dp_sgd(
                     field="noise_only_steps",
                 )
             record = _subsampled(examples, batch, epochs, noise, at)
-    state(record, as_json)
+    state(record, as_json, {"epsilon": _OF_CURATOR})
 
 
 def _subsampled(examples: int, batch: int, epochs: float, noise: float, delta: float) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import Json, refusing, state
+from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -107,7 +107,11 @@ def command(
             f" --projection {safe:.6g} shrinks none",
             err=True,
         )
-    state(record, as_json)
+    state(
+        record,
+        as_json,
+        {"central epsilon": "anyone who sees the models, but not the learner", "local epsilon": EVERYONE},
+    )
 
 
 def _central(planned: Rounds, epsilon: float | None, delta: float, sigma: float | None) -> dict[str, Any]:

@@ -15,11 +15,11 @@ The result is the smallest flip probability for a cluster of --cluster-size, or 
 that flip probability.
 
 The target holds against the learner at delta, which is 1/s^2 unless given. With --colluders it also holds against the
-learner and that many colluding members. --local-epsilon is a second target, against the learner and all other members.
-`binding` names the target that needs the most noise.
+learner and that many members that follow the protocol. --local-epsilon is a second target, against the learner and
+malicious members. `binding` names the target that needs the most noise.
 
-With --tolerated-loss the target holds although members fail to answer. If fewer than `holding_minimum` members answer,
-no member reports. With more than two --classes, the plan uses a certified bound.
+With --tolerated-loss the target holds although members are missing or late. If fewer than `holding_minimum` members
+have an answer, no member reports. With more than two --classes, the plan uses a certified bound.
 
 Examples:
 
@@ -38,9 +38,11 @@ def command(
         float | None, typer.Option(metavar="F", help="Flip probability, to find the cluster size for.")
     ] = None,
     local_epsilon: Annotated[
-        float | None, typer.Option(metavar="L", help="Target against the learner and all other members.")
+        float | None, typer.Option(metavar="L", help="Target against the learner and malicious members.")
     ] = None,
-    colluders: Annotated[int, typer.Option(metavar="T", help="Members that collude with the learner.")] = 0,
+    colluders: Annotated[
+        int, typer.Option(metavar="T", help="Members that help the learner but follow the protocol.")
+    ] = 0,
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
     tolerated_loss: Annotated[
         float | None, typer.Option(metavar="A", help="Share of members that may fail to answer.")
@@ -66,7 +68,7 @@ def command(
         return
     from p2p_labeldp.reports.terminal import answers
 
-    answer(record, *answers.planned(record, delta=at), as_json=False)
+    answer(record, *answers.planned(record, delta=at, colluders=colluders), as_json=False)
 
 
 def _flip(

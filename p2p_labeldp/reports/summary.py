@@ -43,12 +43,17 @@ class Protection:
     method: str
 
 
+def plain_method(stored: str) -> str:
+    """Returns the short name that is printed for a stored accounting method."""
+    return next((plain for part, plain in _METHODS.items() if part in stored), _BOUND)
+
+
 def protections(result: Result) -> list[Protection]:
     """Returns the guarantee of the worst cluster against each adversary."""
     found, mechanism = [], _mechanism(result)
     for stored, shown in zip(result.views, ordered(result.views), strict=True):
         name, sees = explanations.adversary(stored.view, mechanism)
-        method = next((plain for part, plain in _METHODS.items() if part in stored.method), _BOUND)
+        method = plain_method(stored.method)
         if method == "exact" and shown != stored:
             method = _BOUND
         found.append(Protection(adversary=name, sees=sees, guarantee=shown, method=method))

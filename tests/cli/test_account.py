@@ -219,13 +219,42 @@ def test_table_has_the_same_numbers_rounded_up(capsys):
     out = capsys.readouterr().out
     assert "epsilon     0.861 at delta 1.00e-2" in out  # .860005...
     assert "local       2.198" in out
-    assert "0.5  1.48e-1" in out  # .147041...
-    assert [line.split()[0] for line in out.splitlines() if "learner" in line or "mates" in line][:2] == [
-        "learner",
-        "learner+1",
-    ]
+    assert ["0.5", "1.48e-1"] in [line.split() for line in out.splitlines()]  # .147041...
     assert main(["account", "resampling", "--cluster-size", "10", "--flip", "0"]) == 0
     assert "inf: no privacy at this flip probability" in capsys.readouterr().out
+
+
+def test_each_row_of_the_table_names_its_adversary(capsys):
+    assert main([*CLUSTER, "--colluders", "2"]) == 0
+    assert [line.split("  ")[0] for line in capsys.readouterr().out.splitlines()[-4:]] == [
+        "learner alone",
+        "learner and 2 members that follow the protocol",
+        "learner and a malicious member, or all",
+        "members without the learner",
+    ]
+
+
+_MASKED = "account masked-counts --cluster-size 50 --classes 2 --epsilon 1"
+
+
+@pytest.mark.parametrize(
+    ("command", "line", "adversary"),
+    [
+        ("account resampling --cluster-size 10 --flip 0.1", "epsilon", "the learner alone"),
+        ("account resampling --cluster-size 10 --flip 0.1", "local", "the learner and a malicious member, or all"),
+        (_MASKED, "epsilon", "the learner and 3 malicious members"),
+        (_MASKED, "epsilon with all", "the learner and any number of malicious members"),
+        (f"{_MASKED} --honest 9", "epsilon", "3 malicious members, if honest members add 9 of the values"),
+        ("account uniform-rr --classes 3 --epsilon 1", "epsilon", "all other peers, also malicious ones"),
+        ("account cluster-rr --classes 3 --floor 0.1 --epsilon 1", "epsilon", "anyone but the trusted curator"),
+        ("plan --cluster-size 10 --epsilon 1", "epsilon", "the learner alone"),
+        ("plan --cluster-size 10 --epsilon 1 --colluders 1", "epsilon", "1 member that follows the protocol"),
+    ],
+)  # fmt: skip
+def test_a_line_with_an_epsilon_names_its_adversary(capsys, command, line, adversary):
+    assert main(command.split()) == 0
+    first = next(text for text in capsys.readouterr().out.splitlines() if text.startswith(f"{line}  "))
+    assert first.partition(", against ")[2].endswith(adversary)
 
 
 @pytest.mark.parametrize(

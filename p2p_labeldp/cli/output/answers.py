@@ -34,6 +34,8 @@ OPTIONS = {
 MAX_CLUSTER_SIZE = 10**7
 """Largest cluster size that the commands accept. Computing its epsilon takes some seconds."""
 LEAST_FLIP = 1e-300
+EVERYONE = "the learner and all other peers, also malicious ones"
+"""Adversary of a local guarantee."""
 
 
 @contextmanager
@@ -114,11 +116,14 @@ def answer(record: Mapping[str, Any], *tables: RenderableType, as_json: bool) ->
         console.print(table)
 
 
-def state(record: Mapping[str, Any], as_json: bool) -> None:
-    """Prints a command's result as JSON, or as one line with name and value for each entry."""
+def state(record: Mapping[str, Any], as_json: bool, against: Mapping[str, str] | None = None) -> None:
+    """Prints a command's result as JSON, or as one line with name and value for each entry.
+
+    ``against`` names the adversary of each line that is a guarantee, by the line's name.
+    """
     if as_json:
         answer(record, as_json=True)
         return
     from p2p_labeldp.reports.terminal import answers
 
-    answer(record, *answers.stated(record), as_json=False)
+    answer(record, *answers.stated(record, against), as_json=False)

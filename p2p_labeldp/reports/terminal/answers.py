@@ -14,23 +14,27 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
+from p2p_labeldp.reports.explanations import adversary
 from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
+from p2p_labeldp.reports.summary import plain_method
 
 
-def accounted(record: Mapping[str, Any]) -> list[RenderableType]:
-    """Returns the output of ``account resampling``."""
+def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> list[RenderableType]:
+    """Returns the output of ``account resampling``. ``mechanism`` is ``permute`` with a trusted shuffler."""
+    alone = _against("learner", mechanism)
     rows = {
-        "epsilon": f"{places_up(record['epsilon'])} at delta {small(record['delta'])}",
-        "local": places_up(record["local_epsilon"]),
+        "epsilon": f"{places_up(record['epsilon'])} at delta {small(record['delta'])}, {alone}",
+        "local": f"{places_up(record['local_epsilon'])} at delta 0, {_against('learner+all', mechanism)}",
     }
     if record["worst_ones"] is not None:
         rows["worst data"] = f"{record['worst_ones']} ones among the others, direction {record['direction']}"
-    profile = columns("epsilon", "delta")
+    profile = columns("epsilon", f"delta {alone}")
     for point in record["profile"]:
         profile.add_row(f"{point['epsilon']:g}", small(point["delta"]))
-    views = columns("view", "epsilon", "at delta", "method", left=("view", "method"))
+    views = columns("against", "epsilon", "at delta", "method", left=("against", "method"))
     for view in record["views"]:
-        views.add_row(view["view"], places_up(view["epsilon"]), small(view["delta"]), view["method"])
+        name = adversary(view["view"], mechanism)[0]
+        views.add_row(name, places_up(view["epsilon"]), small(view["delta"]), plain_method(view["method"]))
     parts: list[RenderableType] = [paired(rows)]
     if record["profile"]:
         parts += [Text(), profile]
@@ -40,11 +44,16 @@ def accounted(record: Mapping[str, Any]) -> list[RenderableType]:
     return parts
 
 
-def planned(record: Mapping[str, Any], *, delta: float) -> list[RenderableType]:
-    """Returns the output of ``plan``, for a flip probability or a cluster size."""
+def planned(record: Mapping[str, Any], *, delta: float, colluders: int = 0) -> list[RenderableType]:
+    """Returns the output of ``plan``, for a flip probability or a cluster size. Epsilon allows for ``colluders``."""
     rows = {name.replace("_", " "): _plain(value) for name, value in record.items()}
-    rows["epsilon"] = f"{places_up(record['epsilon'])} at delta {small(delta)}"
+    against = _against(f"learner+{colluders}" if colluders else "learner", "resampling")
+    rows["epsilon"] = f"{places_up(record['epsilon'])} at delta {small(delta)}, {against}"
     return [paired(rows)]
+
+
+def _against(view: str, mechanism: str) -> str:
+    return f"against the {adversary(view, mechanism)[0]}"
 
 
 def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: float) -> list[RenderableType]:
@@ -67,12 +76,16 @@ def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: floa
     return parts
 
 
-def stated(record: Mapping[str, Any]) -> list[RenderableType]:
-    """Returns one line with name and value for each entry. A nested entry is prefixed with the name of its parent."""
+def stated(record: Mapping[str, Any], against: Mapping[str, str] | None = None) -> list[RenderableType]:
+    """Returns one line with name and value for each entry. A nested entry is prefixed with the name of its parent.
+
+    ``against`` names the adversary of each line that is a guarantee, by the line's name.
+    """
     flat: dict[str, Any] = {}
     for name, value in record.items():
         flat |= {f"{name} {key}": part for key, part in value.items()} if isinstance(value, Mapping) else {name: value}
-    return [paired({name.replace("_", " "): _plain(value) for name, value in flat.items()})]
+    rows = {name.replace("_", " "): _plain(value) for name, value in flat.items()}
+    return [paired(rows | {name: f"{rows[name]}, against {whom}" for name, whom in (against or {}).items()})]
 
 
 def reconstructed(record: Mapping[str, Any]) -> list[RenderableType]:
