@@ -97,8 +97,8 @@ def _secret() -> bytes:
 @cache
 def _secret_of_process(reason: str) -> bytes:
     logging.getLogger(__name__).warning(
-        "warning: the secret that orders rows with equal features cannot be kept (%s), so each run holds out other"
-        " rows, whose labels are not protected; set XDG_STATE_HOME to a lasting directory, or data.test_share to 0",
+        "warning: the secret that orders rows with equal features cannot be kept (%s), so further runs can hold out"
+        " other rows, whose labels are not protected; set XDG_STATE_HOME to a lasting directory",
         reason,
     )
     return os.urandom(_SECRET_BYTES)

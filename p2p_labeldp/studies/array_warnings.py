@@ -14,8 +14,9 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.user_tables import disclosure_warnings
+from p2p_labeldp.data.user_tables import UserTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.errors import PrivacyWarning
 
 _DEVIATIONS = 4  # standard deviations by which an order must differ from a random one
@@ -51,6 +52,20 @@ def about_features(X: Any, labels: npt.NDArray[np.integer], *, repeats: bool) ->
     repeated = disclosure_warnings.repeated_rows(features.T) if repeats and varies else []
     names = tuple(map(str, getattr(X, "columns", [f"x{i}" for i in range(features.shape[1])])))
     return [*disclosure_warnings.diagnostics(features, names, labels), *repeated]
+
+
+def about_table(table: UserTable | None) -> list[str]:
+    """Names the features of a user's table that reveal the label, or that number the rows and so reveal their order."""
+    if table is None:
+        return []
+    numbering = [
+        f"{name!r} seems to number the rows: features are public, so it shows their order, and the labels if the rows"
+        " were sorted by them; leave it out"
+        for name, column in zip(table.names, table.features.T, strict=True)
+        # Rows that were removed, or have no label, leave gaps in a running number.
+        if np.ptp(column) < 2 * len(table) and (is_identifier("", column, rows=len(table)) or may_be_identifier(column))
+    ]
+    return [*disclosure_warnings.diagnostics(table.features, table.names, table.labels), *numbering]
 
 
 def about_order(labels: npt.NDArray[np.integer]) -> list[str]:

@@ -16,8 +16,9 @@ from p2p_labeldp.accounting import targets, views
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.experiment import own_table
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.studies import comparing, measuring
+from p2p_labeldp.studies import array_warnings, comparing, measuring
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import own_errors
 from p2p_labeldp.studies.chosen_data import chosen_data, with_settings
@@ -299,4 +300,5 @@ def compare(
         model=model,
         seed=number,
     )
+    array_warnings.warn(array_warnings.about_table(table or own_table(config)))
     return comparing.compare(config, seed=number, trials=trials, table=table)

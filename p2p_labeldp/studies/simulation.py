@@ -23,6 +23,7 @@ from p2p_labeldp.mechanisms.masked_feature_sums import squared_sensitivity
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import feature_sums
 from p2p_labeldp.results.result import Noisy, Result, ViewResult
+from p2p_labeldp.studies import array_warnings
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import in_python, own_errors
 from p2p_labeldp.studies.chosen_data import chosen_data, with_settings
@@ -192,6 +193,7 @@ def simulate(
         model=model,
         seed=number,
     )
+    array_warnings.warn(array_warnings.about_table(table or experiment.own_table(config)))
     done = experiment.run(config, engine=engine, seed=number, table=table)
     label_space = experiment.split_of(config, seed=number, table=table).label_space
     result = msgspec.structs.replace(done.result, notes=[in_python(note) for note in done.result.notes])

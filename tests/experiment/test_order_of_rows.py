@@ -27,8 +27,12 @@ def lines():
     """Returns rows with equal and distinct features, missing values, and several spellings of words and numbers."""
     draw, rows = random.Random(0), []
     for i in range(60):
-        dose = draw.choice(["0", "-0.0", "1.5", "1.50", ""]) if i % 3 else f"{draw.uniform(0, 9):.7f}"
-        ward = draw.choice(["north", "south"])
+        dose = (
+            draw.choice(["0", "-0.0", "1.5", "1.50", "", "n/a", "2 mg", "3 mg", "<1"])
+            if i % 3
+            else f"{draw.uniform(0, 9):.7f}"
+        )
+        ward = draw.choice(["north", "North", "south", "SOUTH"])
         rows.append(f"{dose},{ward},{['yes', 'no', 'Yes', 'No'][i % 4]}")
     return [*rows, "2.5,north,"]
 

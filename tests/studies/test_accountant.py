@@ -233,4 +233,4 @@ def test_losses_beyond_the_grid_are_added_up():
 
 
 def test_a_round_without_privacy_has_no_account():
-    assert p2p_labeldp.simulate(X=np.arange(60.0)[:, None], y=[0, 1] * 30, mechanism="none", seed=0).accountant is None
+    assert p2p_labeldp.simulate(X=np.eye(60), y=[0, 1] * 30, mechanism="none", seed=0).accountant is None

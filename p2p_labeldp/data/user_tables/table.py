@@ -245,7 +245,7 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         labels=indices[has_label].astype(np.uint8),
         label_space=label_space,
         names=tuple(f"x{i}" for i in range(table.shape[1])),
-        notes=tuple(notes),
+        notes=(*notes, *disclosure_warnings.repeated_rows(table[has_label].T)),
     )
 
 
