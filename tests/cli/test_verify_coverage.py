@@ -93,3 +93,17 @@ def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verifi
         summed = sum(terms.get("target_epsilon", 0.0) for terms in earlier)
         assert f"{total} of this label, in total: epsilon {local + summed:.6g} at 0 against their learners" in text
         assert "epsilon 1 " not in text
+
+
+@pytest.mark.parametrize(
+    ("kind", "adversaries"),
+    [
+        ("resampling", ["learner and 1 member that follows the protocol", "learner and a malicious member, or all"]),
+        ("masked_counts", ["learner and 6 malicious members", "learner and any number of malicious members"]),
+    ],
+)
+def test_each_epsilon_is_printed_with_its_adversary(tmp_path, verified, kind, adversaries):
+    options = ["--engine", "population", "--quiet", "--set", f"mechanism.kind={kind}", "--out", str(tmp_path)]
+    assert main(["run", "iris", *options]) == 0
+    printed = [part.partition(":")[0] for part in verified(tmp_path)["views"][1].split("; ")]
+    assert printed[:3] == ["learner alone", *adversaries]

@@ -22,6 +22,7 @@ from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, feature_sums, masked_rounds, round_guarantees, site_views
+from p2p_labeldp.results.adversary_names import name_of
 from p2p_labeldp.results.ordered_views import ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed
@@ -192,9 +193,12 @@ def _views(statement: Statement, views: list[ViewResult], corrected: list[ViewRe
                 text = f"{stated.view}: {name} {_number(claimed)} stated, {_number(calculated)} calculated"
                 return failed("views", text)
     texts = []
+    mechanism: str = statement.mechanism.kind
+    if mechanism == central_mechanisms.RESAMPLING and statement.exchange == PERMUTE:
+        mechanism = PERMUTE
     for view, true in zip(ordered(views), ordered(corrected), strict=True):
         correction = f" (corrected: {_number(true.epsilon)})" if true.epsilon > view.epsilon else ""
-        texts.append(f"{view.view} {_number(view.epsilon)}{correction} at {_number(view.delta)}")
+        texts.append(f"{name_of(view.view, mechanism)}: {_number(view.epsilon)}{correction} at {_number(view.delta)}")
     return passed("views", "; ".join(texts))
 
 
