@@ -39,4 +39,6 @@ def command(
     new_file.write(out, text.encode(), mode=0o644, field="--out")
     typer.echo(f'{out}: "{made.study.title}", {len(made.study.sites)} sites')
     typer.echo("\n".join(guarantee.sentences(made)))
+    for warning in guarantee.advice(made.study):
+        typer.echo(warning, err=True)
     typer.echo(f"Study code, to read out by telephone: {codes.code_of(made.digest)}")

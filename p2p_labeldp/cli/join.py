@@ -115,7 +115,7 @@ def command(
             )
 
     try:
-        _check_limit("--max-epsilon", max_epsilon, study.epsilon)
+        _check_limit("--max-epsilon", max_epsilon, guarantee.epsilon(invited))
         _check_limit("--max-local-epsilon", max_local_epsilon, invited.local_epsilon)
         _check_limit("--max-colluder-epsilon", max_colluder_epsilon, invited.local_epsilon)
         with Stopping() as stopping:

@@ -13,7 +13,7 @@ from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
-from p2p_labeldp.sites import result
+from p2p_labeldp.sites import guarantee, result
 from p2p_labeldp.sites.endings import Ending, Exit, counted, first_of
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.learner import Learner
@@ -25,6 +25,8 @@ def run(
 ) -> Ending:
     """Runs the study and saves its result in ``out``. ``at`` has host, port and TLS settings."""
     learner = Learner(invited, keys, store, lines.say)
+    for sentence in guarantee.sentences(invited) if invited.earlier else ():
+        lines.say(sentence)
 
     async def serve() -> LearnerRound | None:
         await learner.server.start(at[0], at[1], tls=at[2])

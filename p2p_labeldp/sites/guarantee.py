@@ -3,17 +3,31 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Collection
 
+from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
+from p2p_labeldp.sites import votes
 from p2p_labeldp.sites.endings import counted
 from p2p_labeldp.sites.invitation import Invitation
+from p2p_labeldp.sites.study import Study
+
+_ADVISED_SIZE = 20  # rows of a cluster, for a delta of 1/400
 
 
-def sentences(invitation: Invitation) -> list[str]:
-    """Returns sentences that state the study's guarantee for one label against each adversary."""
-    study, local = invitation.study, invitation.local_epsilon
+def epsilon(invitation: Invitation, sizes: Collection[int] = ()) -> float:
+    """Returns the epsilon against the learner alone. For an earlier invitation it can exceed the study's own, and is
+    calculated for the planned sizes of rosters and for ``sizes``."""
+    study = invitation.study
+    return votes.epsilon_at(study, invitation.flip_probability, sizes) if invitation.earlier else study.epsilon
+
+
+def sentences(invitation: Invitation, sizes: Collection[int] = ()) -> list[str]:
+    """Returns sentences that state the study's guarantee for one label against each adversary, and warnings about an
+    earlier invitation. ``sizes`` are those of the rosters, if they are known."""
+    study, alone, local = invitation.study, epsilon(invitation, sizes), invitation.local_epsilon
     local = math.ceil(100 * local) / 100 if local < math.inf else local
     lines = [
-        f"Against the learner ({study.learner.run_by}) alone: epsilon {study.epsilon:g} at delta"
+        f"Against the learner ({study.learner.run_by}) alone: epsilon {alone:g} at delta"
         f" 1/{study.minimum_size**2}, with up to {counted(study.attempts, 'attempt')}."
         f" Flip probability {invitation.flip_probability:g}.",
         f"Against the learner with the office or any one site, whatever its size (at most"
@@ -23,5 +37,32 @@ def sentences(invitation: Invitation) -> list[str]:
         lines.append(
             f"A relay ({', '.join(relay.run_by for relay in study.relays)}) sees which sites exchange messages, and"
             f" when. If relay and learner work together: local epsilon {local:g}."
+        )
+    if alone > study.epsilon:
+        lines.append(
+            f"warning: this invitation of version 0.1.0 states epsilon {study.epsilon:g}, but its flip probability"
+            f" gives only epsilon {alone:g}."
+        )
+    if study.phase_seconds < LEAST_EXCHANGE_SECONDS:
+        lines.append(
+            f"warning: phase_seconds is {study.phase_seconds:g}, below {LEAST_EXCHANGE_SECONDS:g}. With such short"
+            f" phases, timing can show the learner whose label is in a report. Then only local epsilon {local:g} holds."
+        )
+    return lines
+
+
+def advice(study: Study) -> list[str]:
+    """Returns warnings for the office about settings that give a weak guarantee or a useless model."""
+    lines = []
+    if study.minimum_size < _ADVISED_SIZE:
+        more_rows = ", and raise max_rows or invite more sites" if study.most_rows < _ADVISED_SIZE else ""
+        lines.append(
+            f"warning: delta is 1/{study.minimum_size**2}, because a cluster can have only {study.minimum_size} rows."
+            f" For 1/{_ADVISED_SIZE**2}, set clusters.minimum_size = {_ADVISED_SIZE}{more_rows}."
+        )
+    if study.clusters.count == 1:
+        lines.append(
+            "warning: with one cluster, the model learns only how common each class is."
+            " Set clusters.count and clusters.table."
         )
     return lines

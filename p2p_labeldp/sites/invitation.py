@@ -23,10 +23,12 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
+from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.sites.study import MAX_CLUSTERS, Part, Study
 
 KIND = "invitation"
-PROTOCOL = 1
+PROTOCOL = 2  # version 0.1.0 refuses it; its sites would show the order of their rows
+_EARLIER_PROTOCOL = 1
 MAX_BYTES = 1 << 19
 FIELD = "INVITATION"
 _SIGNATURE = '\nsignature = "'
@@ -52,7 +54,11 @@ class Added(Part, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Invitation:
-    """A verified invitation. ``digest`` identifies the study; ``office``, ``learner`` and ``relays`` are key ids."""
+    """A verified invitation. ``digest`` identifies the study; ``office``, ``learner`` and ``relays`` are key ids.
+
+    ``earlier`` is set if version 0.1.0 signed it. Such a study keeps its flip probability and its phases, and sites
+    check them as that version did. ``guarantee`` states what really holds.
+    """
 
     digest: bytes
     study: Study
@@ -61,6 +67,7 @@ class Invitation:
     relays: tuple[bytes, ...]
     flip_probability: float
     clustering: Clustering
+    earlier: bool = False
 
     @property
     def local_epsilon(self) -> float:
@@ -83,7 +90,14 @@ def text_of(file: str | Path, field: str) -> str:
 
 def study_in(text: str) -> Study:
     """Parses the office's description of a study."""
-    return _converted(_toml(text), Study)
+    study = _converted(_toml(text), Study)
+    _check_phases(study, LEAST_EXCHANGE_SECONDS)
+    return study
+
+
+def _check_phases(study: Study, least: float) -> None:
+    if study.phase_seconds < least:
+        raise ConfigurationError(f"{study.phase_seconds:g} given; {least:g} or more is needed", field="phase_seconds")
 
 
 def sign(description: str, added: Added, keys: Keys) -> str:
@@ -114,13 +128,15 @@ def opened(text: str) -> Invitation:
             "the file is not signed, or was changed; ask the office for the file that `invite` wrote", field=FIELD
         ) from exc
     more = tree.pop("added", {})
-    if isinstance(more, dict) and (protocol := more.get("protocol")) != PROTOCOL:
+    if isinstance(more, dict) and (protocol := more.get("protocol")) not in (_EARLIER_PROTOCOL, PROTOCOL):
         raise ConfigurationError(
             f"protocol {reprlib.repr(protocol)} given; this program uses protocol {PROTOCOL}; install the version "
             "that the study office uses",
             field=FIELD,
         )
     study, added = _converted(tree, Study), _converted(more, Added)
+    earlier = added.protocol == _EARLIER_PROTOCOL
+    _check_phases(study, 1.0 if earlier else LEAST_EXCHANGE_SECONDS)
     if len(added.relays) != len(study.relays):
         raise ConfigurationError("the invitation does not have one id for each relay; ask for a new one", field=FIELD)
     if added.learner in (*added.relays, signed.peer_id.hex()):
@@ -140,6 +156,7 @@ def opened(text: str) -> Invitation:
         relays=tuple(map(bytes.fromhex, added.relays)),
         flip_probability=added.flip_probability,
         clustering=Clustering.from_payload({"mean": low, "scale": high - low, **centres}),
+        earlier=earlier,
     )
 
 

@@ -18,16 +18,17 @@ from p2p_labeldp.sites.invitation import Invitation
 def run_of(invitation: Invitation, collected: Collected, facts: Sequence[Event], keys: Keys, sent: TrafficCount) -> Run:
     """Trains on a round's reports (at least one) and returns the run to save. ``sent`` is the learner's traffic since
     its last start."""
-    study = invitation.study
+    study, sizes = invitation.study, [roster.size for roster in collected.rosters]
+    epsilon = guarantee.epsilon(invitation, sizes)
     settings = config.from_mapping(
         {
             "data": {"csv": "the tables of the sites", "label": study.label, "classes": list(study.classes)},
             "clusters": {"count": invitation.clustering.count, "minimum_size": study.minimum_size},
-            "mechanism": {"target_epsilon": study.epsilon, "tolerated_loss": study.tolerated_loss},
+            "mechanism": {"target_epsilon": epsilon, "tolerated_loss": study.tolerated_loss},
             "learner": {"model": study.model},
         }
     )
-    reading, notes = table.reading_of(study, fill_gaps=True), guarantee.sentences(invitation)
+    reading, notes = table.reading_of(study, fill_gaps=True), guarantee.sentences(invitation, sizes)
     return learn_from_sites(
         settings, reading, collected, facts, keys=keys, sent=sent, relay=bool(study.relays), notes=notes
     )

@@ -140,9 +140,9 @@ class SiteLobby:
             or abs(began - opened) > 2 * ALLOWED_SKEW_SECONDS
         ):
             return False
-        flip = state.sites.invitation.flip_probability
+        flip, earlier = state.sites.invitation.flip_probability, state.sites.invitation.earlier
         for size in set(map(len, agreed.line_up.rosters.values())):
-            if not votes.covers_all_attempts(self._study, size, flip):
+            if not votes.covers_all_attempts(self._study, size, flip, late_members=not earlier):
                 raise PrivacyError(f"flip probability {flip:g} is too small for the study's epsilon with {size} rows")
         state.progress.change(opening=shown, began=began, vote=b"")
         return True

@@ -10,8 +10,11 @@ then gives its peers their rosters. So no label is spent if a site has failed si
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 import time
 from collections.abc import Awaitable, Callable
+
+import msgspec
 
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import PeerUnreachable
@@ -24,6 +27,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Persist, Send
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, RosterReply
 from p2p_labeldp.protocol.peer.peer import Peer, PeerState
+from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.sites.endings import first_of
 from p2p_labeldp.sites.lobby import call_seconds
 from p2p_labeldp.sites.messages import Carry, Data, GetPeers, No, Peers
@@ -64,6 +68,20 @@ class SiteRound:
             store=row.store,
         )
 
+    def _peer(self, row: Row) -> Peer:
+        """Creates or restores the peer of a row.
+
+        A peer could refuse the phases and the flip probability of an earlier invitation. The site has checked both by
+        the earlier rules, so the peer only compares the roster's flip probability with the invitation's.
+        """
+        party, opened, invitation = self._party(row), self.agreed.opened, self.agreed.line_up.sites.invitation
+        if invitation.earlier:
+            flip = invitation.flip_probability
+            manifest = msgspec.structs.replace(opened.manifest, target_epsilon=None, flip_probability=flip)
+            opened = dataclasses.replace(opened, manifest=manifest)
+            party = dataclasses.replace(party, policy=Policy(least_exchange_seconds=0.0))
+        return party.peer(opened)
+
     async def exchange(self, began: float) -> int:
         """Runs or resumes the round up to the reports, and returns how many peers may report.
 
@@ -78,7 +96,7 @@ class SiteRound:
             for row in self.rows:
                 host = Host(key=row.keys.signing_key, client=self, sink=_ignore, store=row.store)
                 self._hosts[row.keys.peer_id] = host
-                self._peers[row.keys.peer_id] = peer = self._party(row).peer(opened)
+                self._peers[row.keys.peer_id] = peer = self._peer(row)
                 host.start(peer, elapsed=min(max(time.time() - began, 0), opened.manifest.deadlines.closing))
             await first_of(self._watch(), self._collect(began + opened.manifest.deadlines.join))
             return sum(peer.state is PeerState.REPORTING for peer in self._peers.values())
@@ -186,7 +204,7 @@ class SiteRound:
         opened, receipts = self.agreed.opened, 0
         now = opened.manifest.deadlines.report
         for row in self.rows:
-            peer = self._party(row).peer(opened)
+            peer = self._peer(row)
             peer.start(now)
             peer.wake(now)
             while effects := peer.effects():

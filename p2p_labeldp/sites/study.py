@@ -116,8 +116,8 @@ class Study(Part, frozen=True, kw_only=True):
     model: ModelName = "logistic_regression"
     networks: Annotated[tuple[str, ...], Meta(max_length=MAX_SITES)] = ()
     """Private networks in which sites may be called, such as ``10.8.0.0/16``. Default: only public addresses."""
-    phase_seconds: Annotated[float, Meta(ge=1, le=3600)] = 600.0
-    """Length of each of the three phases. By default a site has time to restart within one."""
+    phase_seconds: Annotated[float, Meta(gt=0, le=3600)] = 600.0
+    """Length of each of the three phases, at least 1.6. By default a site has time to restart within one."""
 
     def __post_init__(self) -> None:
         _check_names([self.title], "title")

@@ -27,6 +27,7 @@ only the local epsilon is guaranteed anyway. It still holds, because a label is 
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable
 
 from p2p_labeldp.accounting import planning
@@ -65,20 +66,43 @@ def decision(votes: Iterable[bool], sites: int) -> bool | None:
     return False if 2 * cast.count(False) >= sites else None
 
 
-def covers_all_attempts(study: Study, size: int, flip_probability: float) -> bool:
-    """Returns whether a roster of s members meets the study's epsilon at delta = 1/(attempts * s^2)."""
+def covers_all_attempts(study: Study, size: int, flip_probability: float, *, late_members: bool = True) -> bool:
+    """Returns whether a roster of s members meets the study's epsilon at delta = 1/(attempts * s^2).
+
+    Without ``late_members`` this is the check of version 0.1.0; see ``accounting.planning``.
+    """
     holding, delta = _terms(study, size)
-    return planning.roster_fits(size, holding, flip_probability, study.epsilon, delta, num_classes=len(study.classes))
+    return planning.roster_fits(
+        size, holding, flip_probability, study.epsilon, delta, num_classes=len(study.classes), late_members=late_members
+    )
 
 
 def flip_probability(study: Study) -> float:
     """Returns the flip probability for all rosters of the study: the largest that any planned roster size needs."""
     flip = 0.0
-    for size in range(study.minimum_size, min(study.minimum_size + PLANNED_SIZES, study.most_rows) + 1):
+    for size in _planned_sizes(study):
         if not flip or not covers_all_attempts(study, size, flip):
             holding, delta = _terms(study, size)
             flip = planning.least_roster_flip(size, holding, study.epsilon, delta, num_classes=len(study.classes))
     return flip
+
+
+def epsilon_at(study: Study, flip_probability: float, sizes: Iterable[int] = ()) -> float:
+    """Returns an epsilon that holds for all attempts, in rosters of the planned sizes and of ``sizes``. It is the
+    study's own unless the flip probability is too small for that."""
+    epsilon, classes = study.epsilon, len(study.classes)
+    for size in sorted({*_planned_sizes(study), *sizes}):
+        holding, delta = _terms(study, size)
+        if not planning.roster_fits(size, holding, flip_probability, epsilon, delta, num_classes=classes):
+            epsilon = planning.roster_epsilon(size, holding, flip_probability, delta, num_classes=classes)
+            if epsilon == math.inf:
+                break
+            epsilon = math.ceil(1000 * epsilon) / 1000
+    return epsilon
+
+
+def _planned_sizes(study: Study) -> range:
+    return range(study.minimum_size, min(study.minimum_size + PLANNED_SIZES, study.most_rows) + 1)
 
 
 def _terms(study: Study, size: int) -> tuple[int, float]:

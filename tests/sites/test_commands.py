@@ -110,7 +110,7 @@ def test_other_files_are_no_invitation(code, refusal, content):
 
 def test_an_invitation_of_another_protocol_is_refused(code, refusal, monkeypatch):
     monkeypatch.setattr(invitation, "PROTOCOL", 0)
-    assert "protocol 1 given" in refusal(*JOIN)
+    assert "protocol 2 given" in refusal(*JOIN)
 
 
 @pytest.mark.parametrize(
@@ -147,6 +147,9 @@ def test_a_site_refuses_a_study_above_its_limit(code, limit):
         ({"label": '"age"'}, "twice"),
         ({"epsilon": "nan"}, "epsilon: nan given"),
         ({"last_day": "2001-01-01"}, "has passed"),
+        ({"phase_seconds": "1.5"}, "phase_seconds: 1.5 given; 1.6 or more"),
+        ({"phase_seconds": "0.5"}, "phase_seconds: 0.5 given; 1.6 or more"),
+        ({"added": "{ protocol = 1 }"}, "unknown field `added`"),
         ({"colour": "1"}, "unknown field `colour`"),
         ({"networks": '["lan"]'}, "networks: 'lan' given"),
         ({"relays": '[{ address = "http://localhost:1", id = "relay.key", run_by = "x" }]'}, "NAME.id"),
@@ -154,6 +157,19 @@ def test_a_site_refuses_a_study_above_its_limit(code, limit):
 )
 def test_an_impossible_study_is_refused(refusal, change, why):
     assert why in refusal("invite", str(described(**change)), "--key", "office.key", "--out", "heart.invite")
+
+
+def test_invite_warns_of_a_large_delta_and_of_one_cluster(capsys):
+    def warnings(out, **changes):
+        assert main(["invite", str(described(max_rows=4, **changes)), "--key", "office.key", "--out", out]) == 0
+        return capsys.readouterr().err.splitlines()
+
+    delta, cluster = warnings("poor.invite")
+    assert "delta is 1/9" in delta
+    assert "clusters.minimum_size = 20" in delta
+    assert "one cluster" in cluster
+    Path("public.csv").write_text("age,ward\n20,A\n21,A\n80,B\n81,B\n")
+    assert not warnings("good.invite", clusters='{ count = 2, table = "public.csv", minimum_size = 20 }')
 
 
 def test_each_role_needs_its_own_key(code, refusal):

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from collections import defaultdict
 from contextlib import AsyncExitStack, suppress
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,7 +14,8 @@ from network.test_tls import certified
 from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PeerUnreachable, ReplayedMessage
 from p2p_labeldp.network import tls
 from p2p_labeldp.network.http import HttpClient
-from p2p_labeldp.protocol.messages import Place
+from p2p_labeldp.protocol import wire
+from p2p_labeldp.protocol.messages import Answer, Ask, Done, Place, Probe
 from p2p_labeldp.sites import codes, letters, messages, office
 from p2p_labeldp.sites.letters import Letter
 from p2p_labeldp.sites.messages import Carry, Data, Fetch, Forward, Found, Listed, No
@@ -23,7 +25,7 @@ from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import ServiceClient
 from p2p_labeldp.sites.site_list import SiteList
 from p2p_labeldp.sites.site_round import SiteRound
-from sites.small import HOST, KEYS, application, invited, listed, on_own_clock
+from sites.small import HOST, KEYS, NAMES, Small, application, invited, listed, on_own_clock
 
 GRAZ, LYON, OUTSIDER = (KEYS[name].peer_id for name in ("Graz", "Lyon", "outsider"))
 
@@ -35,6 +37,24 @@ def routes(name, sites, client=None, relays=()):
 
 def replying(reply):
     return SimpleNamespace(ask=lambda *_: asyncio.sleep(0, reply))
+
+
+@on_own_clock
+async def test_label_requests_probes_and_their_replies_travel_in_letters_of_one_size(monkeypatch):
+    sizes, seal = defaultdict(set), letters.seal
+
+    def measured(letter, **options):
+        sealed = seal(letter, **options)
+        if isinstance(carried := messages.decode(letter.body), Carry | Data):
+            sizes[type(wire.decode(carried.body))].add(len(sealed))
+        return sealed
+
+    monkeypatch.setattr(letters, "seal", measured)
+    study = Small(ages=(30.0, 40.0, 50.0, 60.0), max_rows=4, start="{ enough = 3, least = 3 }")
+    await study.run_to(3, NAMES[:3])
+    assert await study.statuses(NAMES[:3]) == [0] * 3
+    # With probability 3^-12, all rows select a row of their own site, and no request travels.
+    assert len(sizes[Ask] | sizes[Probe] | sizes[Answer] | sizes[Done]) == len(sizes[Answer]) == 1
 
 
 def test_a_site_answers_a_letter_once_and_only_from_an_admitted_site():

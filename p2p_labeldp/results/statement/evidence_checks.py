@@ -24,6 +24,7 @@ from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.round_outcome import Evidence
+from p2p_labeldp.results import site_views
 from p2p_labeldp.results.statement import untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
@@ -108,6 +109,10 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
         raise Refused(f"signed by {signer.hex()[: events.SHORT_ID]}, not by the stated learner")
     opened = manifests.open_manifest(envelope, keys=READER, learner=signer)
     parameters, mechanism = opened.manifest, statement.mechanism
+    signed, among_sites = parameters.target_epsilon, any(view.view == site_views.SITE for view in statement.views)
+    if among_sites and signed is not None and signed < (mechanism.target_epsilon or 0):
+        # The study of an earlier invitation states a corrected target. That claims less than the manifest does.
+        mechanism = msgspec.structs.replace(mechanism, target_epsilon=signed)
     for name in ("target_epsilon", "flip_probability", "tolerated_loss"):
         if getattr(parameters, name) != getattr(mechanism, name):
             raise Refused(f"the manifest's {name} is {getattr(parameters, name)}, which differs from the statement")
