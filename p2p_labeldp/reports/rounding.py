@@ -8,7 +8,9 @@ from decimal import ROUND_CEILING, ROUND_FLOOR, Context, Decimal
 
 def places_up(value: float) -> str:
     """Formats a number with three decimals, rounded up."""
-    return "inf" if math.isinf(value) else str(Decimal(value).quantize(Decimal("0.001"), rounding=ROUND_CEILING))
+    if math.isinf(value):
+        return "inf"
+    return str(Decimal(repr(float(value))).quantize(Decimal("0.001"), rounding=ROUND_CEILING))  # 0.2 is not 0.201
 
 
 def places_down(value: float) -> str:
