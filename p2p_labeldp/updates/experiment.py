@@ -219,6 +219,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
             seed=seed,
             budget=chosen.budget,
             peers_per_process=config.network.peers_per_process,
+            simulated_clock=config.network.clock == "simulated",
         ),
     )
 

@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import IO
+from typing import IO, Protocol
 
 from p2p_labeldp.events import Event, Listening
 
@@ -15,6 +15,10 @@ END_SECONDS = 30.0  # for the learner to send its data
 
 Order = Callable[[float], tuple[bytes, float | None]]
 """Takes the seconds that the start took. Returns the learner's input, and the seconds to wait for silent peers."""
+
+
+class _Cancellable(Protocol):
+    def cancel(self) -> None: ...
 
 
 class Opening:
@@ -26,6 +30,7 @@ class Opening:
         order: Gets the seconds waited so far. Returns the learner's input and the seconds until ``give_up``.
         give_up: Called if peers are still silent long after the round's end.
         opened: Pipe that is closed when the round is open.
+        later: Calls a function after some seconds. Default: a thread, in real time.
     """
 
     def __init__(
@@ -36,7 +41,9 @@ class Opening:
         order: Order,
         give_up: Callable[[], None],
         opened: IO[bytes] | None = None,
+        later: Callable[[float, Callable[[], None]], _Cancellable] | None = None,
     ) -> None:
+        self._later = later or _later
         self.at = self._began = time.monotonic()
         self._peers = peers
         self._learner = learner
@@ -46,7 +53,7 @@ class Opening:
         self._listening = 0
         self._lock = threading.Lock()
         self._open = False
-        self._timer = _later(START_SECONDS + START_SECONDS_A_PEER * peers, self.open)
+        self._timer = self._later(START_SECONDS + START_SECONDS_A_PEER * peers, self.open)
 
     def hear(self, fact: Event) -> None:
         """Counts ``Listening`` events, and opens the round when every peer has sent one."""
@@ -69,12 +76,12 @@ class Opening:
         if self._opened is not None:
             self._opened.close()
         if patience is not None:
-            self._timer = _later(patience, self._give_up)
+            self._timer = self._later(patience, self._give_up)
 
     def without_learner(self) -> None:
         """Called when the learner has ended. Peers that still run after ``END_SECONDS`` are stopped."""
         self._timer.cancel()
-        self._timer = _later(END_SECONDS, self._give_up)
+        self._timer = self._later(END_SECONDS, self._give_up)
 
     def cancel(self) -> None:
         """Cancels the pending timeout. Call it when all processes have ended."""

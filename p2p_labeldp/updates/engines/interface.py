@@ -136,6 +136,7 @@ class UpdateStudy:
         seed: Seed of all random choices; None if each party has a secret instead.
         budget: Largest total epsilon of each peer; None: no limit.
         peers_per_process: Number of peers in each process, for the engine ``processes``.
+        simulated_clock: Whether that engine stops the clock while any party works. Default: real time.
     """
 
     terms: FederationTerms
@@ -144,6 +145,7 @@ class UpdateStudy:
     seed: int | None
     budget: float | None = None
     peers_per_process: int = 1
+    simulated_clock: bool = False
 
     def __len__(self) -> int:
         return len(self.labels)

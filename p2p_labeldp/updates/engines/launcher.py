@@ -36,6 +36,7 @@ def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Traine
         specs=lambda where: specs_of(study, learner=where),
         packed=study.peers_per_process,
         on_fact=on_fact,
+        simulated_period=min(study.terms.poll_seconds, study.terms.round_seconds) if study.simulated_clock else None,
     )
     return Trained(
         model=handed_over(output.handed_over, TrainedModel),

@@ -2,7 +2,7 @@
 
 The launcher of a local run starts the process:
 
-    python -m p2p_labeldp.updates.engines.learner PARENT_PID FACTS_FD HOST PORT [SECRET] < order
+    python -m p2p_labeldp.updates.engines.learner PARENT_PID FACTS_FD HOST PORT [SECRET] [--table=FD] < order
 
 Without a secret (hex) the learner's key is new. The process writes its address to standard output as one line,
 ``id@host:port``. It reads its ``Order`` from standard input and opens the run. At the end it writes the trained model
@@ -25,7 +25,7 @@ import msgspec
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.identity import SEED_BYTES
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.processes import parent_death
+from p2p_labeldp.engines.processes import parent_death, process_table
 from p2p_labeldp.engines.processes.event_pipe import EventPipe, write_output
 from p2p_labeldp.errors import ConfigurationError, MalformedMessage, ProtocolError, cause
 from p2p_labeldp.events import Event, Exchanged, Traffic
@@ -33,6 +33,7 @@ from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.learner import MAX_CONNECTIONS, TOTAL_RATE
+from p2p_labeldp.network.shared_clock import SharedClock
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
@@ -87,7 +88,8 @@ async def serve(
     if host.broken is not None:
         raise OSError(host.broken)
     if not stopped.is_set():
-        await asyncio.sleep(LINGER_SECONDS)
+        until = host.now + LINGER_SECONDS
+        await host.released(lambda: until)
     host.stop()
     return trained(aggregator)
 
@@ -156,6 +158,7 @@ async def run(
     place: tuple[str, int],
     sink: Sink,
     stopped: asyncio.Event,
+    clock: SharedClock | None = None,
 ) -> TrainedModel:
     """Starts listening, waits for the run's parameters, and serves the run.
 
@@ -165,8 +168,9 @@ async def run(
         place: Host and port to listen on.
         sink: Called with events.
         stopped: Ends the run early.
+        clock: Simulated clock of a local run, which saves no state. Default: real time.
     """
-    async with HttpClient() as client:
+    async with HttpClient(clock=clock) as client:
         store: Store | None = None
 
         def keep(event: Event) -> None:
@@ -177,13 +181,16 @@ async def run(
             key=keys.signing_key,
             client=client,
             sink=sink,
-            store=keep,
+            store=keep if clock is None else None,
             max_connections=MAX_CONNECTIONS,
             total_rate=TOTAL_RATE,
+            clock=clock,
         )
         try:
             port = await host.listen(*place)
             given = await order(Address(keys.peer_id, place[0], port))
+            if clock is not None and (given.state is not None or not given.terms.study):
+                raise ConfigurationError("only a local run can use the simulated clock", field="network.clock")
             if given.state is not None:
                 store = Store(Path(given.state), peer_id=keys.peer_id.hex())
             choices = randomness.secure() if given.seed is None else Replay(given.seed, 0)
@@ -202,6 +209,7 @@ def main() -> int:
     parent, facts_fd, host, port = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], int(sys.argv[4])
     parent_death.tie(parent)
     parent_death.raise_descriptor_limit()
+    table = process_table.inherited()
     secret = bytes.fromhex(sys.argv[5]) if len(sys.argv) > 5 else randomness.secure().identity()
     pipe = EventPipe(facts_fd)
 
@@ -217,9 +225,12 @@ def main() -> int:
     async def play() -> TrainedModel:
         stopped = asyncio.Event()
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
-        return await run(ordered, keys=Keys(secret), place=(host, port), sink=sink, stopped=stopped)
+        clock = None if table is None else table.clock(1)
+        return await run(ordered, keys=Keys(secret), place=(host, port), sink=sink, stopped=stopped, clock=clock)
 
-    write_output(msgspec.msgpack.encode(event_loop.run(play())))
+    model = event_loop.run(play())
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)  # the run is over already
+    write_output(msgspec.msgpack.encode(model))
     return 0
 
 

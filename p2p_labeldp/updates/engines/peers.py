@@ -12,6 +12,7 @@ from p2p_labeldp.events import Ended, Event, Exchanged, Listening, Outcome, Reas
 from p2p_labeldp.network.host import Host, Sink, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.peers import PATIENCE_SECONDS, Scout
+from p2p_labeldp.network.shared_clock import NEVER_SECONDS, SharedClock
 from p2p_labeldp.updates.engines.interface import ContributorSpec
 from p2p_labeldp.updates.protocol.manifest import open_federation
 
@@ -20,7 +21,13 @@ NOWHERE = "not-listening", 1
 
 
 async def run_contributors(
-    specs: Sequence[ContributorSpec], sink: Sink, *, stopped: asyncio.Event, patience: float = PATIENCE_SECONDS
+    specs: Sequence[ContributorSpec],
+    sink: Sink,
+    *,
+    stopped: asyncio.Event,
+    patience: float = PATIENCE_SECONDS,
+    opened: asyncio.Event | None = None,
+    clock: SharedClock | None = None,
 ) -> None:
     """Runs the peers of one process until each has its outcome.
 
@@ -29,15 +36,18 @@ async def run_contributors(
         sink: Called with events, except the very frequent ``Exchanged`` events.
         stopped: Ends the peers early.
         patience: Seconds to wait for the learner to open its run.
+        opened: Set when the run is open. Without it, peers ask the learner again and again.
+        clock: Simulated clock of a local run. Default: real time.
     """
 
     def forward(event: Event) -> None:
         if not isinstance(event, Exchanged):
             sink(event)
 
-    scout = Scout()
-    async with HttpClient() as client:
-        working = asyncio.gather(*(_run(spec, client, forward, scout, patience) for spec in specs))
+    scout = Scout(opened)
+    patience = patience if clock is None else NEVER_SECONDS
+    async with HttpClient(clock=clock) as client:
+        working = asyncio.gather(*(_run(spec, client, forward, scout, patience, clock) for spec in specs))
         stop = asyncio.ensure_future(stopped.wait())
         await asyncio.wait((working, stop), return_when=asyncio.FIRST_COMPLETED)
         for task in (working, stop):
@@ -46,10 +56,12 @@ async def run_contributors(
         sink(Traffic(peer=specs[0].ordinal, messages=sent.messages_sent, bytes=sent.bytes_sent))
 
 
-async def _run(spec: ContributorSpec, client: HttpClient, sink: Sink, scout: Scout, patience: float) -> None:
+async def _run(
+    spec: ContributorSpec, client: HttpClient, sink: Sink, scout: Scout, patience: float, clock: SharedClock | None
+) -> None:
     keys = Keys(spec.coins().identity())
     learner, name = spec.learner, spec.ordinal
-    host = Host(key=keys.signing_key, client=client, sink=sink)
+    host = Host(key=keys.signing_key, client=client, sink=sink, clock=clock)
     sink(Listening(peer=name))
     try:
         asking = fetch_manifest(client, keys.signing_key, learner, host=NOWHERE[0], port=NOWHERE[1], patience=patience)

@@ -1,12 +1,10 @@
 """Forks a process for each batch of peers. It works like the zygote for labels, with batches of ``ContributorSpec``.
 
-python -m p2p_labeldp.updates.engines.zygote PARENT_PID FACTS_FD BATCHES_FD
+python -m p2p_labeldp.updates.engines.zygote PARENT_PID FACTS_FD BATCHES_FD OPENED_FD [--table=FD]
 """
 
 from __future__ import annotations
 
-import asyncio
-import signal
 import sys
 
 import msgspec
@@ -14,7 +12,8 @@ import numpy as np
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines.processes.zygote import fork_batches, talk_to_oneself
+from p2p_labeldp.engines.processes import process_table
+from p2p_labeldp.engines.processes.zygote import fork_batches, launcher_signals, talk_to_oneself
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.host import Sink
 from p2p_labeldp.updates.engines import virtual
@@ -54,9 +53,9 @@ def run_batch(data: bytes, sink: Sink) -> None:
     specs = _decoder.decode(data)
 
     async def run() -> None:
-        stopped = asyncio.Event()
-        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
-        await run_contributors(specs, sink, stopped=stopped)
+        stopped, opened = launcher_signals()
+        clock = process_table.inherited_clock(len(specs))
+        await run_contributors(specs, sink, stopped=stopped, opened=opened, clock=clock)
 
     event_loop.run(run())
 

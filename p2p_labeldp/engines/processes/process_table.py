@@ -1,0 +1,113 @@
+"""Table in shared memory with one row for each process of a local run: its id, how it ended, and its part of the clock.
+
+The table reaches a process only as an inherited descriptor, whose number is the last argument: ``--table=FD``. In the
+file, the table is followed by room for the traceback of each process.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import mmap
+import os
+import signal
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from functools import cache, partial
+
+from p2p_labeldp.network.shared_clock import BUSY, DUE, EPOCH, PEERS, SharedClock
+
+COLUMNS = 8  # of 8 bytes, so that each row has its own cache line
+_ROWS, _SIMULATED, _LOOP_SECONDS = range(3, 6)  # columns of the head, after those of the clock
+PID, ENDED, STATUS = range(3, 6)  # columns of a row, after those of the clock
+LEARNER, ZYGOTE, FIRST_PEER = range(3)  # rows
+OPTION = "--table="
+LOOP_SECONDS, LOOP_SECONDS_A_PEER = 30.0, 0.05  # CPU time without progress, after which a process ends itself
+_ROW_BYTES = 8 * COLUMNS
+_TRACEBACK_BYTES = 1 << 13
+
+
+def unnamed_file() -> int:
+    """Returns the descriptor of a new file without a name. It is in memory if the system allows that."""
+    with suppress(AttributeError, OSError):  # some builds of Python lack the function on Linux too
+        if sys.platform == "linux":
+            return os.memfd_create("p2p-labeldp")
+    in_memory = "/dev/shm"  # noqa: S108  the file has no name
+    with tempfile.TemporaryFile(dir=in_memory if os.access(in_memory, os.W_OK) else None) as file:
+        return os.dup(file.fileno())
+
+
+class ProcessTable:
+    """Maps the table in the file ``fd``. ``own`` is the row of this process."""
+
+    def __init__(self, fd: int) -> None:
+        self.fd, self.own = fd, LEARNER
+        with mmap.mmap(fd, _ROW_BYTES) as head:
+            self._rows = int(memoryview(head[:]).cast("d")[_ROWS])
+        numbers = memoryview(mmap.mmap(fd, _ROW_BYTES * (1 + self._rows))).cast("d")
+        self.head, self.body = numbers[:COLUMNS], numbers[COLUMNS:]
+        self.simulated = bool(self.head[_SIMULATED])
+
+    @classmethod
+    def create(cls, *, processes: int, peers: int, simulated: bool) -> ProcessTable:
+        """Returns a new table for a learner, a zygote and ``processes`` more. All of them are busy."""
+        rows = FIRST_PEER + processes
+        numbers = memoryview(bytearray(_ROW_BYTES * (1 + rows))).cast("d")
+        numbers[EPOCH], numbers[PEERS], numbers[_ROWS], numbers[_SIMULATED] = time.time(), peers, rows, simulated
+        numbers[_LOOP_SECONDS] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers
+        for row in range(rows):
+            numbers[(1 + row) * COLUMNS + DUE] = BUSY
+        fd = unnamed_file()
+        with open(fd, "wb", closefd=False) as file:
+            file.write(numbers)
+        return cls(fd)
+
+    def row(self, number: int) -> memoryview[float]:
+        """Returns the shared numbers of one process."""
+        return self.body[number * COLUMNS : (number + 1) * COLUMNS]
+
+    def end(self, number: int, status: int = 0) -> None:
+        """Notes that a process no longer holds the clock. A negative ``status`` is the signal that ended it."""
+        row = self.row(number)
+        row[STATUS], row[ENDED], row[DUE] = status, 1, math.inf
+
+    def clock(self, parties: int) -> SharedClock | None:
+        """Returns this process's clock, or None in real time. Call it once, in the running event loop.
+
+        From then on SIGPROF ends the process if it uses much CPU time without progress. A process that is stopped or
+        waits for a core uses none.
+        """
+        if sys.platform == "win32" or not self.simulated:
+            return None
+        progressed = partial(signal.setitimer, signal.ITIMER_PROF, self.head[_LOOP_SECONDS])
+        progressed()
+        clock = SharedClock(self.head, self.row(self.own), parties=parties, progressed=progressed)
+        asyncio.get_running_loop().add_signal_handler(signal.SIGURG, clock.wake)
+        return clock
+
+    def leave_traceback(self, text: str) -> None:
+        """Saves the end of this process's traceback for the launcher."""
+        assert sys.platform != "win32"
+        os.pwrite(self.fd, text.encode(errors="replace")[-_TRACEBACK_BYTES:], self._traceback_at(self.own))
+
+    def traceback(self, number: int) -> str:
+        """Returns the traceback that a process left; empty if it left none."""
+        assert sys.platform != "win32"
+        return os.pread(self.fd, _TRACEBACK_BYTES, self._traceback_at(number)).rstrip(b"\0\n").decode(errors="replace")
+
+    def _traceback_at(self, number: int) -> int:
+        return _ROW_BYTES * (1 + self._rows) + _TRACEBACK_BYTES * number
+
+
+@cache
+def inherited() -> ProcessTable | None:
+    """Returns the table that the launcher gave this process, and removes its argument. None without a launcher."""
+    return ProcessTable(int(sys.argv.pop().removeprefix(OPTION))) if sys.argv[-1].startswith(OPTION) else None
+
+
+def inherited_clock(parties: int) -> SharedClock | None:
+    """Returns the simulated clock for the ``parties`` of this process, if its launcher keeps one."""
+    table = inherited()
+    return None if table is None else table.clock(parties)
