@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -41,6 +42,7 @@ Example:
 \b
     p2p-labeldp join heart.invite patients.csv --site Graz
 """
+_HIDDEN = "'hidden rows'"
 
 
 def command(
@@ -65,6 +67,8 @@ def command(
     decimal: data_source.Decimal = None,
     encoding: data_source.Encoding = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False,
+    leave_out: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Leave out a workbook's hidden rows.")] = None,
+    keep: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Take part with these rows too.")] = None,
 ) -> int:
     """Runs ``p2p-labeldp join``, which ``HELP`` describes."""
     import asyncio
@@ -76,7 +80,7 @@ def command(
     from p2p_labeldp.sites import guarantee, invitation, site_state, used_directories
     from p2p_labeldp.sites.endings import Ending, Exit, counted
     from p2p_labeldp.sites.site import take_part
-    from p2p_labeldp.sites.table import examples_of
+    from p2p_labeldp.sites.table import read_examples
 
     invited, lines = invitation.read(file), Lines(as_json=as_json)
     study, directory = invited.study, Path(state or f"{table}.site")
@@ -93,14 +97,22 @@ def command(
     place, bound = None if listen is None else Place(*parse_place(listen, field="--listen")), bind_of(bind)
     if code is not None or not site_state.confirmed(directory, invited):
         _check_code(code, invited)
-    choices = user_tables.Choices(sheet=sheet, separator=data_source.separator_of(separator), encoding=encoding)
+    choices = user_tables.Choices(
+        sheet=sheet,
+        separator=data_source.separator_of(separator),
+        encoding=encoding,
+        decimal=decimal,
+        leave_out=_hidden_rows(leave_out, "--leave-out"),
+        keep=_hidden_rows(keep, "--keep"),
+    )
+    used = partial(site_state.has_rows, directory) if site_state.is_bound(directory) else None
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):
-        examples = examples_of(user_tables.read(table, choices=choices, label=study.label), study, decimal)
+        examples, notes = read_examples(table, study, choices, used=used)
     if not state:
         used_directories.refuse_second(directory, invited, site, examples)
     lines.say(f'"{study.title}": {counted(len(examples), "row")} of {table}')
     lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
-    for sentence in guarantee.sentences(invited):
+    for sentence in (*guarantee.sentences(invited), *notes):
         lines.say(sentence)
 
     async def run() -> Ending:
@@ -122,6 +134,14 @@ def command(
             return lines.end(asyncio.run(run()))
     except PrivacyError as exc:
         return lines.end(Ending(Exit.REFUSED, f"refused: {exc}. Nothing was sent"))
+
+
+def _hidden_rows(given: str | None, option: str) -> tuple[str, ...]:
+    from p2p_labeldp.data.user_tables.choices import HIDDEN_ROWS
+
+    if given not in (None, HIDDEN_ROWS):
+        raise ConfigurationError(f"{given!r} given; it must be {_HIDDEN}, as the study sets the columns", field=option)
+    return (given,) if given else ()
 
 
 def _check_code(given: str | None, invited: Invitation) -> None:

@@ -14,9 +14,8 @@ from pathlib import Path
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import durable_files
-from p2p_labeldp.sites import saved, site_state
+from p2p_labeldp.sites import site_state
 from p2p_labeldp.sites.invitation import Invitation
-from p2p_labeldp.sites.site_state import PROGRESS, Progress
 from p2p_labeldp.user_state import state_directory
 
 
@@ -33,7 +32,7 @@ def refuse_second(directory: Path, invitation: Invitation, site: str, examples: 
     A directory that was moved is not a second one. A directory that is in a round has to finish it.
     """
     known = site_state.confirmed(directory, invitation)
-    if known and _bound(directory):
+    if known and site_state.is_bound(directory):
         return
     try:
         used = _used(_record(invitation, site))
@@ -47,16 +46,12 @@ def refuse_second(directory: Path, invitation: Invitation, site: str, examples: 
                     "directory could release the same labels again",
                     field="--state",
                 )
-        elif first != directory.resolve() and (_bound(first) or site_state.has_rows(first, examples)):
+        elif first != directory.resolve() and (site_state.is_bound(first) or site_state.has_rows(first, examples)):
             raise ConfigurationError(
                 f"missing; {site} has used {str(first)!r} in this study. Give that directory. A new one could release "
                 "the same labels again",
                 field="--state",
             )
-
-
-def _bound(directory: Path) -> bool:
-    return saved.read(directory / PROGRESS, Progress()).bound
 
 
 def _record(invitation: Invitation, site: str) -> Path:

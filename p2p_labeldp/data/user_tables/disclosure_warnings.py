@@ -98,7 +98,7 @@ def repeated_rows(columns: Iterable[npt.NDArray[np.float64]]) -> list[str]:
 
 
 def diagnostics(
-    features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer]
+    features: npt.NDArray[np.float64], names: tuple[str, ...], labels: npt.NDArray[np.integer], *, remedy: str = ""
 ) -> list[str]:
     """Names single features that determine the label. Reads labels, so its lines are for the local screen only.
 
@@ -106,6 +106,7 @@ def diagnostics(
         features: Feature matrix, shape (n, d).
         names: Names of the features.
         labels: Class index of each row, shape (n,).
+        remedy: What to do about such a feature, if the user cannot leave it out.
     """
     if len(labels) < _MIN_ROWS:
         return []
@@ -123,8 +124,8 @@ def diagnostics(
         else:
             continue
         lines.append(
-            f"{name!r} alone reveals {revealed}: features are public, so these labels are not protected; leave it out"
-            " unless they may be public"
+            f"{name!r} alone reveals {revealed}: features are public, so these labels are not protected; "
+            + (remedy or "leave it out unless they may be public")
         )
     return lines
 

@@ -1,0 +1,45 @@
+"""A site that entered a round with version 0.1.0 finishes with its table as that version read it.
+
+``stored-a86ebb7/sites/Graz`` is in a round with the ages 30, 50 and 70, each with the label 'yes'.
+"""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from contracts.workbooks import hiding
+
+from p2p_labeldp.cli import main
+from p2p_labeldp.sites.endings import Ending, Exit
+
+AGES = (30, 50, 70)
+
+
+@pytest.fixture
+def join(monkeypatch, tmp_path, capsys):
+    async def take_part(*_arguments, **_options):
+        return Ending(Exit.REPORTED, "reported")
+
+    def run(table):
+        return main(["join", "heart.invite", table, "--site", "Graz", "--state", "Graz"]), capsys.readouterr().err
+
+    monkeypatch.setattr("p2p_labeldp.sites.site.take_part", take_part)
+    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("stored-a86ebb7") / "sites", tmp_path / "sites"))
+    return run
+
+
+def test_hidden_rows_stay_in_the_round(join):
+    hiding(Path("t.xlsx"), [("age", "diagnosis"), *((age, "yes") for age in AGES)], rows=[2])
+    status, screen = join("t.xlsx")
+    assert (status, "as it was read then: with its hidden rows" in screen) == (0, True)
+
+
+def test_moved_names_stay_moved_and_get_a_warning(join):
+    Path("t.csv").write_text("age,weight,diagnosis,smoker\n" + "".join(f"61,{age},no,yes,\n" for age in AGES))
+    status, screen = join("t.csv")
+    assert (status, "each name has the values of the next column" in screen) == (0, True)
+
+
+def test_moved_names_are_refused_if_the_labels_would_be_sent_as_a_feature(join):
+    Path("t.csv").write_text("age,diagnosis,smoker\n" + "".join(f"61,{age},yes,\n" for age in AGES))
+    assert join("t.csv")[0] == 2

@@ -1,0 +1,73 @@
+"""``join`` reads a table with the care of ``look``, before any label is spent."""
+
+from pathlib import Path
+
+import pytest
+from contracts.workbooks import hiding
+
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.sites import codes
+from p2p_labeldp.sites.endings import Ending, Exit
+from sites.small import invited
+
+TABLE = [("age", "ward", "diagnosis"), (61, "A", "yes"), (47, "B", "no"), (55, "A", "no")]
+
+
+@pytest.fixture
+def join(monkeypatch, capsys):
+    """Returns the status of ``join``, the age and label of each row that takes part, and the lines on the screen."""
+    rows = []
+
+    async def take_part(state, **_options):
+        rows[:] = sorted((*row.example.features, row.example.label) for row in state.rows)
+        return Ending(Exit.REPORTED, "reported")
+
+    def run(file, *options, **study):
+        code = codes.code_of(invited(max_rows=20, **study).digest)
+        status = main(["join", "heart.invite", file, "--site", "Graz", "--code", code, *options])
+        return status, rows, capsys.readouterr().err
+
+    monkeypatch.setattr("p2p_labeldp.sites.site.take_part", take_part)
+    return run
+
+
+@pytest.mark.parametrize(
+    ("text", "line"),
+    [
+        ("patient_id,age,diagnosis\n7,61,yes\n8,47,no\n7,62,yes\n", "warning: 'patient_id' repeats, up to 2 rows"),
+        ("age,diagnosis\n61,yes\n47,no\n61,yes\n", "warning: 1 row has the features of an earlier row"),
+        ("age,diagnosis\n" + "".join(f"{i},{'no' if i < 10 else 'yes'}\n" for i in range(20)), "'age' alone reveals"),
+        ("age,diagnosis\n61,yes\n47,no\n108,Total\n", "note: line 4 is left out"),
+    ],
+)
+def test_notes_and_warnings_are_shown(join, text, line):
+    Path("t.csv").write_text(text)
+    status, _, screen = join("t.csv")
+    assert (status, line in screen, "--leave-out" in screen) == (0, True, False)
+
+
+def test_a_separator_at_the_end_of_each_row_moves_no_column(join):
+    Path("t.csv").write_text("age,weight,diagnosis,smoker\n61,80,yes,no,\n47,70,no,yes,\n")
+    assert join("t.csv")[:2] == (0, [(47, 0), (61, 1)])
+
+
+@pytest.mark.parametrize("name", ["null", "average"])
+def test_a_class_of_the_study_is_a_class_whatever_its_name(join, name):
+    Path("t.csv").write_text(f"age,diagnosis\n61,good\n47,good\n,{name}\n")
+    features = "{ age = { range = [0, 120], missing = 50 } }"
+    assert join("t.csv", classes=f'["good", "{name}"]', features=features)[:2] == (0, [(47, 0), (50, 1), (61, 0)])
+
+
+@pytest.mark.parametrize(("option", "ages"), [("--leave-out", [55, 61]), ("--keep", [47, 55, 61])])
+def test_hidden_rows_take_part_only_if_the_user_says_so(join, option, ages):
+    hiding(Path("t.xlsx"), TABLE, rows=[2])
+    status, rows, screen = join("t.xlsx")
+    assert (status, rows, "hides 1 of 3 rows" in screen) == (2, [], True)
+    assert "it must be 'hidden rows'" in join("t.xlsx", option, "ward")[2]
+    assert [age for age, _ in join("t.xlsx", option, "hidden rows")[1]] == ages
+
+
+def test_a_hidden_column_gets_a_warning_only_if_it_is_sent(join):
+    hiding(Path("t.ods"), TABLE, columns=[0, 1])
+    status, _, screen = join("t.ods")
+    assert (status, "warning: 'age' is hidden" in screen, "ward" in screen) == (0, True, False)
