@@ -135,9 +135,9 @@ class Committed(Event, frozen=True, tag=True):
 class Guaranteed(Event, frozen=True, tag=True):
     """Guarantee of the roster that a deployed peer accepts, as the peer has checked it. Local runs have no such event.
 
-    ``epsilon`` is None if the manifest fixes the flip probability instead. ``flip_probability`` is None in a masked
-    sum. ``colluders`` is the number of malicious members for which ``epsilon`` still holds. ``releases`` and the totals
-    cover all releases of the label, this one included.
+    ``epsilon`` is None if the manifest fixes the flip probability instead, or if a roster of version 0.1.0 misses its
+    target. ``flip_probability`` is None in a masked sum. ``colluders`` is the number of malicious members for which
+    ``epsilon`` still holds. ``releases`` and the totals cover all releases of the label, this one included.
     """
 
     size: int

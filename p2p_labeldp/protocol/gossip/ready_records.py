@@ -7,9 +7,8 @@ answers all or none.
 
 A peer reports only if it is ready, its selected member is ready, and at least h ready members hold an answer, where h
 is the roster's holding minimum. The last condition is needed because a member cannot notice requests that never
-arrived. If only p of s members answer, at least h members hold an answer with probability P(Bin(s, p/s) >= h). The
-roster's delta is a weighted sum over the numbers of answers r >= h: the delta for r answers, times the probability of r
-answers.
+arrived. If only p of s members answer, at least h members hold an answer with probability P(Bin(s, p/s) >= h). Answers
+of members that are not ready also count toward h. ``accounting.planning`` has the roster's delta for both cases.
 """
 
 from __future__ import annotations
