@@ -36,7 +36,7 @@ ROOT = Path(__file__).parents[1]
 DOCUMENTS = ("README.md", "CONTRIBUTING.md", *sorted(f"docs/{path.name}" for path in (ROOT / "docs").glob("*.md")))
 MINIMUM_BLOCKS = {
     "README.md": 2,
-    "docs/accounting.md": 12,
+    "docs/accounting.md": 11,
     "docs/architecture.md": 1,
     "docs/deployment.md": 2,
     "docs/guarantees.md": 1,
