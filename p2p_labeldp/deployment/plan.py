@@ -39,6 +39,9 @@ ALLOWANCE = 2.0
 
 START_SECONDS = 2.0
 """CPU time until the peers of a container listen."""
+_EXCHANGE_SECONDS, _EXCHANGE_TIMES = 10.0, 2.0
+"""The exchange phase has a constant part and a multiple of a local run's length. Deployed members store an answer for
+each call, and the peers of a container wait for its disk in turn."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -187,6 +190,7 @@ def make(
     random.SystemRandom().shuffle(examples)
     given = chosen.exchange.deadlines.join
     join = prepared.pace.join + START_SECONDS * len(hosts) / max(cores, 1.0) if given is None else given
+    exchange = chosen.exchange.deadlines.exchange or round(_EXCHANGE_SECONDS + _EXCHANGE_TIMES * prepared.pace.exchange)
     learner_key = secure().to_hex()
     at_learner = Address(_id(learner_key), learner, LEARNER_PORT)
     keys = [secure().to_hex() for _ in range(peers)]
@@ -209,8 +213,9 @@ def make(
         )
         for shard, host in enumerate(hosts)
     )
+    lengths = f"join={join:.0f}", f"exchange={exchange}"
     return Plan(
-        settings=(*settings, f"data.peers={peers}", f"exchange.deadlines.join={join:.0f}"),
+        settings=(*settings, f"data.peers={peers}", *(f"exchange.deadlines.{one}" for one in lengths)),
         learner_key=learner_key,
         shards=shards,
     )

@@ -1,6 +1,7 @@
 """The files that ``deploy`` writes, and the deployments that it refuses."""
 
 import json
+import re
 import stat
 from pathlib import Path
 
@@ -228,3 +229,9 @@ def test_a_directory_that_is_not_empty_is_not_changed(tmp_path, capsys):
     assert main(["deploy", "k8s", *SMALL, "--out", str(tmp_path)]) == 2
     assert "is not empty" in capsys.readouterr().err
     assert [file.name for file in tmp_path.iterdir()] == ["mine"]
+
+
+@pytest.mark.parametrize(("given", "seconds"), [([], "22"), (["--set=exchange.deadlines.exchange=3.5"], "3.5")])
+def test_the_exchange_phase_leaves_time_for_the_disks_unless_its_length_is_given(deployed, given, seconds):
+    out = deployed("compose", *SMALL, *given)
+    assert re.findall(r"deadlines\.exchange=([0-9.]+)", (out / "compose.yaml").read_text())[-1] == seconds
