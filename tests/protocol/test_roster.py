@@ -288,7 +288,8 @@ def test_a_roster_of_more_classes_is_made_and_checked_by_their_bound(num_classes
     rosters.check_guarantee(made, size, opened)
     of_two = planning.plan_roster(size, target_epsilon=1.0, tolerated_loss=0.05).flip_probability
     assert of_two < 0.99 * made.flip_probability
-    for flip in (of_two, 0.99 * made.flip_probability):  # the first is what two classes would have to flip
+    earlier = planning.plan_roster(size, 1.0, 0.05, num_classes=num_classes, late_members=False).flip_probability
+    for flip in (of_two, 0.99 * earlier):  # what two classes would have to flip; less than a learner of 0.1.0 signs
         with pytest.raises(PrivacyError, match="too small for the target"):
             rosters.check_guarantee(msgspec.structs.replace(made, flip_probability=flip), size, opened)
 

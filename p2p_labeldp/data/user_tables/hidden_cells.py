@@ -9,7 +9,7 @@ import io
 import re
 import zipfile
 from collections.abc import Callable
-from typing import NamedTuple
+from dataclasses import dataclass
 from xml.parsers import expat
 
 import numpy as np
@@ -28,7 +28,8 @@ _HINTS = [
 ]
 
 
-class Hidden(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class Hidden:
     """Masks of the hidden rows and columns of a sheet. Both begin at cell A1."""
 
     rows: npt.NDArray[np.bool_]

@@ -154,10 +154,10 @@ def closing_peer(*, holds=True):
     for seed in range(50):
         hand = committed(opened=TOLERANT, seed=seed)
         hand.run(DEADLINES.join + 6.0)
+        if not hand.sent(Ask):  # it selected itself
+            continue
         send = hand.sent(Ask)[0]
         mate = next(i for i in MEMBERS if address(i) == send.to)
-        if mate == 1:
-            continue
         if holds:
             hand.answer(send, Answer(b"box"), DEADLINES.join + 6.0)
         hand.run(DEADLINES.exchange)

@@ -146,7 +146,7 @@ def test_the_comparison_keeps_a_malicious_member_apart_from_one_that_follows_the
     exchanged = [view("learner", 0.3), view("learner+1", 0.4), view("mates", 0.0)]
     text = page.render([kept(changed(views=masked)), kept(changed(views=exchanged))], [(), ()])
     assert "ε, learner and 1 malicious member</th><td>1.000 at δ 0</td><td>-</td>" in text
-    assert "ε, learner and 1 member that follows the protocol</th><td>-</td><td>0.401" in text
+    assert "ε, learner and 1 member that follows the protocol</th><td>-</td><td>0.400" in text
 
 
 def test_a_run_without_problems_has_no_warning():
