@@ -19,6 +19,7 @@ WAITING = (
     "sites/test_twenty.py",
     "end_to_end/test_hosts.py",
     "updates/engines/test_launcher.py",
+    "engines/processes/test_timekeeper.py",
     "end_to_end/test_capture.py",
     "cli/test_shard.py",
     "contracts/test_host_driver.py",

@@ -64,12 +64,17 @@ def command(
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
     epsilon: Annotated[float | None, typer.Option(metavar="E", help="Target of masked_counts. Default: 1.")] = None,
     honest: Annotated[int | None, typer.Option(metavar="R", help="Honest members in a sum of masked_counts.")] = None,
+    overrides: Annotated[
+        list[str] | None,
+        typer.Option("--set", metavar="network.clock=real", help="Clock of the engine processes. Default: simulated."),
+    ] = None,
 ) -> None:
     """Runs ``p2p-labeldp audit``, which ``HELP`` describes."""
     if engine not in ENGINES:
         raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="--engine")
     if engine == "population" and peers is not None:
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
+    clock = _clock(overrides or [])
 
     from p2p_labeldp.studies.arguments import check_audited_rounds
 
@@ -95,6 +100,7 @@ def command(
             mechanism=mechanism,
             epsilon=epsilon,
             honest=honest,
+            clock=clock,
             on_rounds=population_source.unwatched if quiet else _progress(trials),
             on_round=peer_source.unwatched if quiet else playing,
         )
@@ -106,6 +112,16 @@ def command(
     from p2p_labeldp.reports.terminal import answers
 
     answer(record, *answers.audited(record, failed=list(found.failed), threshold=found.threshold), as_json=False)
+
+
+def _clock(overrides: list[str]) -> str:
+    """Returns the clock that ``--set`` names. An audit reads no other key of a configuration."""
+    from p2p_labeldp import config
+
+    for override in overrides:
+        if override.partition("=")[0].strip() != "network.clock":
+            raise ConfigurationError(f"{override!r} given; an audit takes only network.clock", field="--set")
+    return config.load("breast-cancer", overrides).network.clock
 
 
 def _progress(trials: int, clock: Callable[[], float] = time.monotonic) -> Callable[[int], None]:

@@ -72,6 +72,7 @@ def command(
 
     chosen = config.load(configuration or DEFAULT, overrides or [])  # first, so that its errors appear at once
 
+    from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
     from p2p_labeldp.updates import experiment, result
 
     with renaming_field(data_source.OF_ROUNDS):
@@ -84,7 +85,7 @@ def command(
     else:
         typer.echo(
             f"{planned.population} peers, {planned.rounds} rounds of about {planned.expected_cohort:.3g} each, on the"
-            f" {engine} engine",
+            f" {engine} engine" + f", with the {chosen.network.clock} clock" * (engine == "processes"),
             err=True,
         )
         with watching(sys.stderr, rounds=planned.rounds) as on_event:
@@ -98,6 +99,8 @@ def command(
             typer.echo(line)
         if done.masks is None:
             typer.echo(next_commands.formatted({"hide the updates from the learner": _MASKED}))
+    if missed := missed_deadlines(trained.facts):
+        raise none_reported(missed, real_clock=done.clock == "real")
 
 
 @contextmanager

@@ -18,13 +18,15 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 YOUNG_OBJECTS = 20_000  # between garbage collections
 FEW_REPORTS = (
     "note: most peers did not report. If other programs kept this computer busy, peers missed their deadlines;"
-    " --engine virtual runs the same round at any load"
+    " --set network.clock=simulated runs the same round at any load"
 )
 
 HELP = """Run one round and train on its reports.
 
 Every peer holds one example of the data set. By default each peer is a process. The other engines run the same round in
-memory or as arrays; the same seed gives the same reports.
+memory or as arrays; the same seed gives the same reports. The processes share a simulated clock, so a busy computer
+costs time but no reports; --set network.clock=real uses real time. The exit status is 1 if peers missed deadlines and
+none reported.
 
 The configuration is a name (see `p2p-labeldp configs`) or the path of a TOML file. For your own table use --csv:
 a text file with a header line and one row per person. --label names the column to protect. The number of clusters is
@@ -115,6 +117,7 @@ def command(
 
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import progress
+    from p2p_labeldp.engines.failed_rounds import none_reported
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result, run_directory
 
@@ -159,7 +162,10 @@ def command(
         typer.echo(result.to_json(done.result))
     else:
         result_table.show(done.result, title=f"{source.title} on the {engine} engine", file=sys.stdout)
-    if not quiet and engine == "processes" and 2 * done.result.outcomes.get("reported", 0) < done.result.peers:
+    real_clock = done.result.clock == "real"
+    if done.missed:
+        raise none_reported(done.missed, real_clock=real_clock)
+    if not quiet and real_clock and 0 < 2 * done.result.outcomes.get("reported", 0) < done.result.peers:
         typer.echo(FEW_REPORTS, err=True)
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)

@@ -37,6 +37,7 @@ class Pace:
         exchange: Time to request and send flipped labels.
         closing: Time for members to announce whether they hold an answer.
         report: Time to send the reports to the learner.
+        clock: Clock on which these seconds pass on the engine ``processes``: ``real`` or ``simulated``.
     """
 
     gossip_period: float
@@ -44,6 +45,7 @@ class Pace:
     exchange: float
     closing: float
     report: float
+    clock: str = "real"
 
     @property
     def total(self) -> float:
@@ -97,4 +99,5 @@ def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs:
         exchange=default.exchange + masking if given.exchange is None else given.exchange,
         closing=default.closing + masking if given.closing is None else given.closing,
         report=default.report + masking / 2 if given.report is None else given.report,
+        clock=config.network.clock,
     )

@@ -74,7 +74,9 @@ def learn(
         if terms.quorum and terms.enrolment_key is None:
             say(f"joining can end with {terms.quorum} peers, and anyone can be one of them; enrolments prevent that")
 
-    progress.playing(peers=0, clusters=len(prepared.sizes), engine="processes", pace=prepared.pace)
+    progress.playing(
+        peers=0, clusters=len(prepared.sizes), engine="processes", pace=replace(prepared.pace, clock="real")
+    )
     listening = replace(setup, sink=on_event, announce=announce, retold=events.append)
     collected = event_loop.run(learner.run_until_signal(terms, listening, stopping))
     progress.learning()

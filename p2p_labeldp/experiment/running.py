@@ -14,6 +14,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
+from p2p_labeldp.engines.failed_rounds import missed_deadlines
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
 from p2p_labeldp.experiment import preparation, run_round, training
@@ -53,6 +54,7 @@ class Run:
         model: Fitted to ``noisy``; None if there are no reports.
         yardsticks: Computes the non-private and the majority-class accuracy; None without true labels or held-out rows.
         reading: How the columns of a user's table were read; None for other data.
+        missed: If no peer reported, the number of peers that missed a deadline or crashed. The round has then failed.
     """
 
     result: Result
@@ -63,6 +65,7 @@ class Run:
     model: Any = None
     yardsticks: Callable[[], tuple[float, float]] | None = None
     reading: TableReading | None = None
+    missed: int = 0
 
 
 def run(
@@ -130,10 +133,12 @@ def run(
         unverified=not prepared.split.verified,
         reports=played.noisy.reports() if config.output.reports else None,
         notes=list(prepared.notes),
+        clock=config.network.clock if engine == "processes" else None,
         verdict=training.judged(
             prepared, model, played.noisy, {one.id: one.flip_probability or 0.0 for one in guarantees["clusters"]}
         ),
     )
+    too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())
     return Run(
         result=result,
         facts=played.facts if seed is not None else _Shareable(played.facts),
@@ -143,6 +148,7 @@ def run(
         model=model,
         yardsticks=partial(training.yardsticks, prepared) if accuracy.held_out else None,
         reading=prepared.reading,
+        missed=0 if engine == "population" else missed_deadlines(played.facts, too_small=too_small),
     )
 
 

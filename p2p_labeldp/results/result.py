@@ -125,6 +125,9 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Rosters of peers that added up masked counts; otherwise left out. ``clusters`` then has the summed members."""
     sums: list[list[int]] = []
     """Noisy count of each class, in the order of ``clusters``; only with masked counts."""
+    clock: str | None = None
+    """``simulated`` or ``real`` for a local run on the engine ``processes``; otherwise left out. Events have the times
+    of this clock, but ``seconds`` is real time."""
 
     @property
     def study(self) -> bool:

@@ -86,6 +86,7 @@ def audit(
     on_round: Callable[[int, int], None] = peer_source.unwatched,
     epsilon: float | None = None,
     honest: int | None = None,
+    clock: str = "simulated",
 ) -> Audited:
     """Runs many rounds of one cluster, bounds epsilon from below, and tests the distribution of the reports.
 
@@ -105,6 +106,7 @@ def audit(
         epsilon: Target epsilon of ``masked_counts``. Default: 1.
         honest: For ``masked_counts``, the number of honest members whose noise is in the sum. Default: the smallest
             number for which the guarantee holds.
+        clock: ``simulated`` or ``real``, for the engine ``processes``.
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
@@ -154,6 +156,7 @@ def audit(
         seed=seed,
         peers=PEERS if peers is None else peers,
         playing=on_round,
+        clock=clock,
     )
     rounds = network.draw_rounds(labels=audits.none_one_or_all(network.whole_rounds(trials), cluster_size))
     return _audited(audits.audit_of_rounds(rounds, flip_probability=flip, **at).record())

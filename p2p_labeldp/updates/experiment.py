@@ -303,6 +303,7 @@ def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
         config_hash=config_hash(prepared.config),
         seed=prepared.study.seed,
         complete=played.model.complete,
+        clock=prepared.config.network.clock if prepared.engine == "processes" else None,
     )
 
 

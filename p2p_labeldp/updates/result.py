@@ -119,7 +119,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     parameters_digest: str
     """SHA-256 of the trained model's doubles. The same seed gives the same digest on every engine."""
     seconds: float
-    """Duration of the rounds by the engine's clock."""
+    """Duration of the rounds: real time, except on the virtual engine."""
     messages: int | None
     """Number of sent messages; null for an engine without messages."""
     bytes: int | None
@@ -132,11 +132,14 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     """Whether all rounds finished."""
     masks: Masks | None = None
     """Guarantees against colluding peers. Set only with ``updates.masked``, and otherwise left out of the JSON."""
+    clock: str | None = None
+    """``simulated`` or ``real`` on the engine ``processes``, and otherwise left out of the JSON."""
 
 
 def to_json(result: FederatedResult) -> str:
     """Returns the result as one line of JSON."""
     fields = msgspec.to_builtins(result)
-    if result.masks is None:
-        del fields["masks"]
+    for name in ("masks", "clock"):
+        if fields[name] is None:
+            del fields[name]
     return json_text.dumps(fields)

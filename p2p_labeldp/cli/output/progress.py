@@ -56,10 +56,10 @@ class ProgressLine:
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """Prints the size of the round that begins."""
-        lasts = f"; the phases are planned for {pace.total:.0f} s" if engine == "processes" else ""
+        clock = f", with the {pace.clock} clock" if engine == "processes" else ""
         self._peers = peers
         self._updated = self._clock()
-        self._say(f"{peers} peers in {clusters} cluster{'' if clusters == 1 else 's'}, on the {engine} engine{lasts}")
+        self._say(f"{peers} peers in {clusters} cluster{'' if clusters == 1 else 's'}, on the {engine} engine{clock}")
 
     def happened(self, fact: Event) -> None:
         """Counts an event, and prints the phases that are over."""

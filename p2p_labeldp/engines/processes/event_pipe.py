@@ -17,6 +17,9 @@ from collections.abc import Iterable, Iterator
 from p2p_labeldp import events
 from p2p_labeldp.events import Event, Exchanged, Met
 
+if sys.platform == "win32":
+    raise ImportError("the engine 'processes' needs Linux or macOS")
+
 WAIT_SECONDS = 0.1  # longest delay of a delayed event
 DELAYED = (Exchanged, Met)
 FIRST, MIDDLE, LAST = b"<", b"-", b">"

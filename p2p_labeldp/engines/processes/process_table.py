@@ -19,6 +19,9 @@ from functools import cache, partial
 
 from p2p_labeldp.network.shared_clock import BUSY, DUE, EPOCH, PEERS, SharedClock
 
+if sys.platform == "win32":
+    raise ImportError("the engine 'processes' needs Linux or macOS")
+
 COLUMNS = 8  # of 8 bytes, so that each row has its own cache line
 _ROWS, _SIMULATED, _LOOP_SECONDS = range(3, 6)  # columns of the head, after those of the clock
 PID, ENDED, STATUS = range(3, 6)  # columns of a row, after those of the clock
@@ -79,22 +82,21 @@ class ProcessTable:
         From then on SIGPROF ends the process if it uses much CPU time without progress. A process that is stopped or
         waits for a core uses none.
         """
-        if sys.platform == "win32" or not self.simulated:
+        if not self.simulated:
             return None
         progressed = partial(signal.setitimer, signal.ITIMER_PROF, self.head[_LOOP_SECONDS])
         progressed()
         clock = SharedClock(self.head, self.row(self.own), parties=parties, progressed=progressed)
         asyncio.get_running_loop().add_signal_handler(signal.SIGURG, clock.wake)
+        asyncio.get_running_loop().call_soon(clock.wake)  # until now the signal was ignored
         return clock
 
     def leave_traceback(self, text: str) -> None:
         """Saves the end of this process's traceback for the launcher."""
-        assert sys.platform != "win32"
         os.pwrite(self.fd, text.encode(errors="replace")[-_TRACEBACK_BYTES:], self._traceback_at(self.own))
 
     def traceback(self, number: int) -> str:
         """Returns the traceback that a process left; empty if it left none."""
-        assert sys.platform != "win32"
         return os.pread(self.fd, _TRACEBACK_BYTES, self._traceback_at(number)).rstrip(b"\0\n").decode(errors="replace")
 
     def _traceback_at(self, number: int) -> int:

@@ -28,6 +28,9 @@ from p2p_labeldp.network.learner import LearnerSetup, run_learner
 from p2p_labeldp.network.peers import run_peers
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
+if sys.platform == "win32":
+    raise ImportError("the engine 'processes' needs Linux or macOS")
+
 EVERYWHERE = "0.0.0.0"  # noqa: S104  nothing else runs on this host
 
 

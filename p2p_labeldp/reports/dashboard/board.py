@@ -108,6 +108,7 @@ class Board:
         self._cells: dict[str, Any] = {}
         self._changed: dict[str, int] = {}  # version of each cell's last change, oldest first
         self._opening: float | None = None
+        self._simulated: float | None = None  # time of the latest event, on a simulated clock
         self._ends: tuple[float, ...] = ()
         self._last_phase: str | None = None  # set when phases no longer follow the clock
         self._begun = 0  # number in ``TIMED`` of the latest phase that an event shows
@@ -126,14 +127,16 @@ class Board:
 
     # -- input -----------------------------------------------------------------------------------------------------
 
-    def playing(self, *, peers: int, clusters: int, ends: tuple[float, ...]) -> None:
+    def playing(self, *, peers: int, clusters: int, ends: tuple[float, ...], simulated: bool = False) -> None:
         """Sets the parameters of a round that starts now.
 
         Args:
             peers: Number of peers; 0 if it is not known yet.
             clusters: Number of clusters.
             ends: Ends of the timed phases, in seconds after the round opens.
+            simulated: Whether the round's clock is simulated. Only its events then tell the time.
         """
+        self._simulated = 0.0 if simulated else None
         graph = self._kind is Kind.STUDY and 0 < peers <= MOST_DRAWN
         self._set("round", {**self._cells["round"], "peers": peers, "clusters": clusters, "graph": graph})
         self._plan(ends)
@@ -142,6 +145,8 @@ class Board:
         """Updates the displayed values with an event of the round."""
         if isinstance(fact, Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
             self._opening = now - fact.at
+        if self._simulated is not None:
+            self._simulated = max(self._simulated, fact.at)
         self._begun = max(self._begun, _BEGINNINGS.get(type(fact), 0))
         match fact:
             case Opened():
@@ -208,7 +213,7 @@ class Board:
             if self._changed[name] <= version:
                 break
             cells[name] = self._cells[name]
-        elapsed = None if self._opening is None else max(now - self._opening, 0.0)
+        elapsed = None if self._opening is None else self._elapsed(now, self._opening)
         return Changes(version=self.version, fresh=version == 0, now=elapsed, cells=cells)
 
     # -- cells -----------------------------------------------------------------------------------------------------
@@ -248,11 +253,14 @@ class Board:
         self._last_phase = name
         self._set("phase", {"name": name, "ends": self._ends})
 
+    def _elapsed(self, now: float, opening: float) -> float:
+        return max(now - opening, 0.0) if self._simulated is None else self._simulated
+
     def _follow(self, now: float) -> None:
         """Sets the current phase from the clock. Phases can end early, so events of a later phase take precedence."""
         if self._last_phase is not None or self._opening is None:
             return
-        since = now - self._opening
+        since = self._elapsed(now, self._opening)
         by_clock = sum(since >= end for end in self._ends[: len(TIMED) - 1])
         name = TIMED[max(by_clock, self._begun)]
         if name != self._cells["phase"]["name"]:

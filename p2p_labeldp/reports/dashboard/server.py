@@ -114,7 +114,8 @@ class Dashboard:
         """Shows the size and the deadlines of the round that begins."""
         d = pace.deadlines()
         with self._lock:
-            self._board.playing(peers=peers, clusters=clusters, ends=(d.join, d.exchange, d.closing, d.report))
+            ends = d.join, d.exchange, d.closing, d.report
+            self._board.playing(peers=peers, clusters=clusters, ends=ends, simulated=pace.clock == "simulated")
 
     def happened(self, fact: Event) -> None:
         """Updates the dashboard with an event of the round."""

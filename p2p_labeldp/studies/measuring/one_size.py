@@ -119,7 +119,12 @@ class Question:
     def network(self, size: int, flip: float) -> NetworkSource:
         """Returns an object that runs rounds for an audit on the engine ``virtual`` or ``processes``."""
         return NetworkSource(
-            engine=self.engine, cluster_size=size, flip_probability=flip, seed=self.seed, peers=self.peers
+            engine=self.engine,
+            cluster_size=size,
+            flip_probability=flip,
+            seed=self.seed,
+            peers=self.peers,
+            clock=self.config.network.clock,
         )
 
     def trials_at(self, size: int) -> int:

@@ -209,8 +209,8 @@ def main() -> int:
     parent, facts_fd, host, port = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], int(sys.argv[4])
     parent_death.tie(parent)
     parent_death.raise_descriptor_limit()
-    table = process_table.inherited()
-    secret = bytes.fromhex(sys.argv[5]) if len(sys.argv) > 5 else randomness.secure().identity()
+    given = [word for word in sys.argv[5:] if not word.startswith("--")]
+    secret = bytes.fromhex(given[0]) if given else randomness.secure().identity()
     pipe = EventPipe(facts_fd)
 
     def sink(event: Event) -> None:
@@ -222,15 +222,14 @@ def main() -> int:
         data = await asyncio.get_running_loop().run_in_executor(None, sys.stdin.buffer.read)
         return msgspec.msgpack.decode(data, type=Order)
 
-    async def play() -> TrainedModel:
+    async def play() -> None:
         stopped = asyncio.Event()
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stopped.set)
-        clock = None if table is None else table.clock(1)
-        return await run(ordered, keys=Keys(secret), place=(host, port), sink=sink, stopped=stopped, clock=clock)
+        clock = process_table.inherited_clock(1)
+        model = await run(ordered, keys=Keys(secret), place=(host, port), sink=sink, stopped=stopped, clock=clock)
+        write_output(msgspec.msgpack.encode(model))  # while SIGTERM is still handled
 
-    model = event_loop.run(play())
-    signal.signal(signal.SIGTERM, signal.SIG_IGN)  # the run is over already
-    write_output(msgspec.msgpack.encode(model))
+    event_loop.run(play())
     return 0
 
 

@@ -24,8 +24,8 @@ def begin(peers=3, engine="processes"):
     return watcher, said, updates, clock
 
 
-def test_start_of_a_round_has_its_length_if_it_takes_real_time():
-    assert begin()[1] == ["3 peers in 1 cluster, on the processes engine; the phases are planned for 24 s"]
+def test_start_of_a_round_names_the_clock_of_processes():
+    assert begin()[1] == ["3 peers in 1 cluster, on the processes engine, with the real clock"]
     assert begin(engine="virtual")[1] == ["3 peers in 1 cluster, on the virtual engine"]
 
 
