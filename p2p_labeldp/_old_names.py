@@ -118,6 +118,7 @@ MODULES = {
     "network.addresses": "engines.processes.loopback_addresses",
     "network.capacity": "engines.processes.capacity",
     "network.conducting": "engines.processes.supervisor",
+    "network.durable_files": "durable_files",
     "network.fact_pipe": "engines.processes.event_pipe",
     "network.federated": "updates.engines",
     "network.federated.launcher": "updates.engines.launcher",

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import atexit
 import gc
+import io
 import reprlib
 import sys
 from collections.abc import Container, Sequence
@@ -116,6 +117,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """
     if arguments is None:  # the process ends after this command, so skip the garbage collection at exit
         atexit.register(gc.freeze)
+    _accept_any_text()
     words = sys.argv[1:] if arguments is None else list(arguments)
     try:
         status = _application(usable=words)(args=words, prog_name=NAME, standalone_mode=False)
@@ -130,6 +132,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if status == INTERRUPTED:  # typer returns this after an interrupt that it catches itself
         return _print_error("interrupted", INTERRUPTED)
     return status if isinstance(status, int) else 0
+
+
+def _accept_any_text() -> None:
+    """Makes redirected output UTF-8, also on Windows. A terminal shows codes for the letters that it lacks."""
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper) and stream.encoding.lower() != "utf-8":
+            stream.reconfigure(encoding=stream.encoding if stream.isatty() else "utf-8", errors="backslashreplace")
 
 
 def _usage(error: Exception) -> str:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 import typer
 
 from p2p_labeldp.cli.options.data_source import Overrides
+from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
@@ -114,6 +115,7 @@ def compose(
         public={"compose.yaml": as_yaml([document], heading=heading), "round.toml": _source(configuration)},
         secret=_secrets(plan),
     )
+    warn_about_secrets(out)
     typer.echo(f"{out}/compose.yaml: {peers} peers in {shards} containers, and a learner")
 
 
@@ -157,6 +159,7 @@ def k8s(
         heading=f"The learner. Create it after the peers are ready: it opens the round when it starts. {untried}",
     )
     write(out, public={}, secret={"peers.yaml": peers_yaml, "learner.yaml": learner_yaml})
+    warn_about_secrets(out)
     typer.echo(f"{out}/peers.yaml: {peers} peers in {shards} pods; then {out}/learner.yaml: the learner")
 
 

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import sys
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -47,7 +49,7 @@ def command(
 
     from dataclasses import asdict
 
-    from p2p_labeldp.engines.processes import capacity, machine_limits
+    from p2p_labeldp.engines.processes import NOT_ON_WINDOWS, capacity, machine_limits
 
     limits = machine_limits.read()
     fits = capacity.of(limits)
@@ -57,9 +59,8 @@ def command(
     else:
         typer.echo("\n".join(_lines(limits, fits)))
     if not enough:
-        typer.echo(
-            f"p2p-labeldp: {peers:,} peers can't run here: the limit on {fits.bound_by} allows {fits.peers:,}", err=True
-        )
+        why = NOT_ON_WINDOWS if "system" in fits.by else f"the limit on {fits.bound_by} allows {fits.peers:,}"
+        typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {why}", err=True)
     return 0 if enough else NOT_ENOUGH
 
 
@@ -84,20 +85,26 @@ def _study(file: str, state: str | None, *, as_json: bool) -> int:
 
 def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
     from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
+    from p2p_labeldp.engines.processes import NOT_ON_WINDOWS
 
-    def peers(resource: str) -> str:
-        return f"for {fits.by[resource]:,} peers" if resource in fits.by else "no limit"
+    def line(resource: str, amount: int | None, text: Callable[[int], str]) -> str:
+        peers = f"for {fits.by[resource]:,} peers" if resource in fits.by else "no limit"
+        return f"{resource:<12} {'unknown' if amount is None else f'{text(amount)}: {peers}'}"
 
-    error = limits.clock_error_seconds
-    clock = "not synchronised" if error is None else f"accurate to {error:.3g} s"
-    memory = "unknown" if limits.memory is None else f"{limits.memory / 1e9:.2f} GB left"
-    processes = "unknown" if limits.processes is None else f"{limits.processes:,} left"
+    clock = "not synchronised" if sys.platform == "linux" else "accuracy unknown"
+    if limits.clock_error_seconds is not None:
+        clock = f"accurate to {limits.clock_error_seconds:.3g} s"
+    largest = f"{fits.peers:,} peers, limited by {fits.bound_by}; a round takes {fits.round_seconds:.0f} s"
+    if "system" in fits.by:
+        largest = f"0 peers: {NOT_ON_WINDOWS}"
+    elif limits.memory is None:
+        largest += "; fewer if the memory is short"
     return [
-        f"memory       {memory} ({limits.memory_of}): {peers('memory')}",
-        f"processes    {processes} ({limits.processes_of}): {peers('processes')}",
-        f"descriptors  {limits.descriptors:,} a process: {peers('descriptors')}",
-        f"addresses    {limits.addresses:,} on loopback: {peers('addresses')}",
+        line("memory", limits.memory, lambda left: f"{left / 1e9:.2f} GB left ({limits.memory_of})"),
+        line("processes", limits.processes, lambda left: f"{left:,} left ({limits.processes_of})"),
+        line("descriptors", limits.descriptors, lambda most: f"{most:,} a process"),
+        line("addresses", limits.addresses, lambda count: f"{count:,} on loopback"),
         f"clock        {clock}; a peer whose clock is more than {ALLOWED_SKEW_SECONDS:g} s off cannot take part",
         f"cores        {limits.cores:g}",
-        f"largest      {fits.peers:,} peers, limited by {fits.bound_by}; a round takes {fits.round_seconds:.0f} s",
+        f"largest      {largest}",
     ]

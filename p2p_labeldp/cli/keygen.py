@@ -14,7 +14,7 @@ HELP = """Create a secret key in a new file.
 
 The secret comes from the operating system, and only the owner can read the file. The peer's keys, id and random choices
 derive from this secret. Anyone with the file can act as the peer. A lost file cannot be replaced: a new key gives a new
-id.
+id. On Windows the folder decides who can read the file, so keep it in your user profile.
 
 Example:
 
@@ -30,14 +30,15 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print the id as a JSON object.")] = False,
 ) -> None:
     """Runs ``p2p-labeldp keygen``, which ``HELP`` describes."""
+    from p2p_labeldp import durable_files
     from p2p_labeldp.cli.output import new_file
-    from p2p_labeldp.network import durable_files
     from p2p_labeldp.randomness import secure
 
     secret = secure()
     new_file.write(file, secret.to_hex().encode() + b"\n", mode=0o600, field="FILE")
     for path in (Path(file), Path(file).parent):  # the key must be on disk before its id is printed and used
         durable_files.sync(path)
+    new_file.warn_about_secrets(file)
     peer_id = keys_of(file)[1]
     typer.echo(json.dumps({"id": peer_id, "file": file}) if as_json else peer_id)
 

@@ -18,13 +18,12 @@ import hashlib
 import hmac
 import logging
 import os
-import tempfile
-from contextlib import suppress
 from functools import cache
 
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp import durable_files
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import keyed_stream
@@ -81,11 +80,7 @@ def _secret() -> bytes:
     try:
         file = state_directory() / _FILE
         if not file.exists():
-            # A link never replaces a file, so commands that start together all read the same, complete secret.
-            with tempfile.NamedTemporaryFile(dir=file.parent, buffering=0) as new, suppress(FileExistsError):
-                new.write(os.urandom(_SECRET_BYTES))
-                os.fsync(new.fileno())
-                os.link(new.name, file)
+            durable_files.create(file, os.urandom(_SECRET_BYTES))
         secret = file.read_bytes()
     except OSError as exc:
         return _secret_of_process(exc.strerror or str(exc))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -15,8 +16,10 @@ IMAGE_USER = 10_001
 
 
 def secrets_owner() -> tuple[int, int]:
-    """Returns uid and gid for secrets and containers: the current user's, or the image user's when run as root."""
-    return (IMAGE_USER, IMAGE_USER) if os.geteuid() == 0 else (os.geteuid(), os.getegid())
+    """Returns uid and gid for secrets and containers: the current user's; for root and on Windows the image's."""
+    if sys.platform != "win32" and os.geteuid() != 0:
+        return os.geteuid(), os.getegid()
+    return IMAGE_USER, IMAGE_USER
 
 
 def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> None:
@@ -35,16 +38,15 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
         directory.mkdir(parents=True, exist_ok=True)
         if any(directory.iterdir()):
             raise ConfigurationError(f"{out!r} is not empty; choose a new directory", field="--out")
-        owner = secrets_owner()
         for name, text in secret.items():
             file = directory / name
             file.parent.mkdir(mode=0o700, exist_ok=True)
-            with os.fdopen(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w", encoding="utf-8") as opened:
-                opened.write(text)
-            if os.geteuid() == 0:
-                os.chown(file, *owner)
+            with os.fdopen(os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as opened:
+                opened.write(text.encode())
+            if sys.platform != "win32" and os.geteuid() == 0:
+                os.chown(file, *secrets_owner())
         for name, text in public.items():
-            (directory / name).write_text(text, encoding="utf-8")
+            (directory / name).write_bytes(text.encode())
     except OSError as exc:
         raise ConfigurationError(f"{out!r} cannot be written: {exc.strerror}", field="--out") from exc
 

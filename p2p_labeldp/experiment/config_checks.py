@@ -7,6 +7,7 @@ import math
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.engines.processes import check_system
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
@@ -18,7 +19,14 @@ MAX_PROCESSES = 1500
 
 
 def check_engine(engine: str) -> str:
-    """Returns ``engine`` if there is one of that name."""
+    """Returns ``engine`` if there is one of that name, and this system can run it."""
+    if engine == "processes":
+        check_system()
+    return known_engine(engine)
+
+
+def known_engine(engine: str) -> str:
+    """Returns ``engine`` if there is one of that name. Deployed rounds are planned as ``processes`` on any system."""
     if engine not in ENGINES:
         raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="engine")
     return engine

@@ -2,7 +2,9 @@
 
 After the first signal, a peer or learner finishes its current step or abstains, writes its results and exits with
 status 0. Another SIGTERM has no effect, because results are being written. SIGINT after the first signal interrupts the
-command at once.
+command at once. On Windows, Ctrl-C is SIGINT and Ctrl-Break counts as SIGTERM.
+
+The handlers are those of ``signal``, because asyncio has none on Windows.
 """
 
 from __future__ import annotations
@@ -12,7 +14,7 @@ import signal
 from types import FrameType, TracebackType
 from typing import Any
 
-_SIGNALS = (signal.SIGTERM, signal.SIGINT)
+_SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGINT", "SIGBREAK") if hasattr(signal, name)]
 
 
 class Stopping:

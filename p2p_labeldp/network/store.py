@@ -34,9 +34,9 @@ from typing import TypeVar
 
 import msgspec
 
+from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Flipped
-from p2p_labeldp.network import durable_files
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
@@ -149,6 +149,7 @@ class Store:
             raise ConfigurationError(
                 f"{str(self.path)!r} is a database of another program; choose another file", field="--state"
             )
+        db.execute("PRAGMA fullfsync=ON")  # otherwise macOS leaves a release in the drive's cache
         db.execute("PRAGMA journal_mode=WAL")
         db.execute("PRAGMA synchronous=FULL")
         db.execute("PRAGMA secure_delete=ON")
@@ -424,16 +425,7 @@ def _state_of(mark: Path, peer_id: str) -> str | None:
 
 def _mark(mark: Path, peer_id: str, state_id: str) -> None:
     """Writes the file ``mark`` atomically. It records which state file belongs to a key."""
-    new = Path(f"{mark}.new")
     try:
-        with new.open("w", encoding="ascii") as file:
-            file.write(json.dumps({"peer": peer_id, "state": state_id}) + "\n")
-            file.flush()
-            os.fsync(file.fileno())
-        new.replace(mark)
-        durable_files.sync(mark.parent)
+        durable_files.replace(mark, json.dumps({"peer": peer_id, "state": state_id}).encode() + b"\n")
     except OSError as exc:
-        raise ConfigurationError(
-            f"{str(mark)!r} can't be written: {exc.strerror}; it has to record which state file belongs to the key",
-            field="--key",
-        ) from exc
+        raise ConfigurationError(f"{exc}; it has to record which state file belongs to the key", field="--key") from exc

@@ -7,8 +7,8 @@ from typing import Any, Generic, TypeVar
 
 import msgspec
 
+from p2p_labeldp import durable_files
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network import durable_files
 
 S = TypeVar("S", bound=msgspec.Struct)
 

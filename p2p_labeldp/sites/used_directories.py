@@ -11,9 +11,9 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
+from p2p_labeldp import durable_files
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network import durable_files
 from p2p_labeldp.sites import site_state
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.user_state import state_directory

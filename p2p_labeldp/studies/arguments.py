@@ -56,6 +56,7 @@ def check_audited_rounds(cluster_size: int, trials: int) -> None:
 def in_python(text: str) -> str:
     """Rewrites a message for Python users: replaces command-line options by the matching arguments."""
     text = re.sub(r"--set ([\w.]+\w)", lambda key: ARGUMENTS.get(key[1], key[1]), text)
+    text = re.sub(r"--engine (processes|virtual|population)", r"engine='\1'", text)
     text = re.sub(r"--keep \S+", "an array as X keeps it,", text)
     text = re.sub(r"--leave-out \S+", "leave it out of X", text)
     return re.sub(r"--(\w+)", r"\1=", text)

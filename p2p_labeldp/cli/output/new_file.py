@@ -3,8 +3,19 @@
 from __future__ import annotations
 
 import os
+import sys
 
 from p2p_labeldp.errors import ConfigurationError
+
+
+def warn_about_secrets(path: str) -> None:
+    """Says on Windows, which ignores the permissions of a new file, where secrets belong."""
+    if sys.platform == "win32":
+        print(
+            f"warning: on Windows, everyone who can read its folder can read {path!r}; keep keys and state files in"
+            " your user profile",
+            file=sys.stderr,
+        )
 
 
 def write(file: str, content: bytes, *, mode: int, field: str) -> None:

@@ -50,7 +50,7 @@ def _program() -> list[str]:
     """Returns the words that start this program. After ``make demo``, for example, it is not on the search path."""
     started = Path(sys.argv[0])
     if shutil.which(_PROGRAM) is None:
-        if started.name == _PROGRAM:
+        if started.name.removesuffix(".exe") == _PROGRAM:
             return [sys.argv[0]]
         if started.parts[-2:] == ("p2p_labeldp", "__main__.py"):
             return [sys.executable, "-m", "p2p_labeldp"]

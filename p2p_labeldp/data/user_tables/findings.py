@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 import shlex
+import sys
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -118,7 +120,25 @@ def short(text: str, length: int) -> str:
 
 def quoted(arguments: Iterable[str]) -> str:
     """Quotes arguments for a shell. Unprintable characters become escape sequences."""
-    return " ".join(map(_quoted, arguments))
+    return " ".join(map(_quoted_for_windows if sys.platform == "win32" else _quoted, arguments))
+
+
+def _quoted_for_windows(argument: str) -> str:
+    """Puts an argument in double quotes, which both cmd and PowerShell read.
+
+    A character that is still special for one of them becomes an expression. PowerShell turns it back into the
+    character. For cmd it is only text, so neither runs anything that a table contains.
+    """
+    if re.fullmatch(r"[\w./\\:=+-]+", argument):
+        return argument
+    text = re.sub(r'[$`"“”„]|%(?=\w)', lambda found: _expression(found[0]), argument)
+    text = "".join(c if c.isprintable() else _expression(c) for c in text)
+    return '"' + text + "\\" * (len(text) - len(text.rstrip("\\"))) + '"'  # else the last backslash takes the quote
+
+
+def _expression(character: str) -> str:
+    units = character.encode("utf-16-be", "surrogatepass").hex(" ", 2).split()
+    return "".join(f"$([char]0x{unit})" for unit in units)
 
 
 def _quoted(argument: str) -> str:

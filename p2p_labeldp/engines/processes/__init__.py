@@ -1,3 +1,15 @@
 """Engine ``processes``: runs each peer as an operating-system process. The entry point is ``launcher.play``."""
 
 from __future__ import annotations
+
+import sys
+
+from p2p_labeldp.errors import ConfigurationError
+
+NOT_ON_WINDOWS = "'processes' does not run on Windows; use --engine virtual, which gives the same result, or WSL"
+
+
+def check_system() -> None:
+    """Refuses Windows, which cannot fork."""
+    if sys.platform == "win32":
+        raise ConfigurationError(NOT_ON_WINDOWS, field="engine")

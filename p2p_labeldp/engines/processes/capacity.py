@@ -6,6 +6,7 @@ limit: with more peers the phases are longer (``phase_lengths``).
 
 from __future__ import annotations
 
+import sys
 from dataclasses import dataclass
 
 from p2p_labeldp.engines import phase_lengths
@@ -45,8 +46,11 @@ def of(limits: MachineLimits) -> Capacity:
         by["memory"] = max((limits.memory - SHARED_BYTES) // PEER_BYTES, 0)
     if limits.processes is not None:
         by["processes"] = max((limits.processes - SHARED_PROCESSES) // PEER_PROCESSES, 0)
-    if limits.descriptors < MAX_CONNECTIONS + SHARED_DESCRIPTORS:  # otherwise the learner's own limit holds
+    # With more descriptors, the learner's own limit holds.
+    if limits.descriptors is not None and limits.descriptors < MAX_CONNECTIONS + SHARED_DESCRIPTORS:
         by["descriptors"] = max(limits.descriptors - SHARED_DESCRIPTORS, 0)
+    if sys.platform == "win32":  # it cannot fork
+        by = {"system": 0, **by}
     bound_by = min(by, key=lambda name: by[name])
     peers = by[bound_by] if by[bound_by] >= LEAST_PEERS else 0
     return Capacity(

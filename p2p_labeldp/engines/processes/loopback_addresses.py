@@ -3,7 +3,7 @@
 Each peer gets its own address, 127.B.y.z, and all have the same port. With one address and thousands of free ports, the
 start would be slow and the ports could run out. All addresses of a run have the same second octet B. The run reserves
 it with a listening socket, so that two runs at the same time use different addresses. On systems that only have
-127.0.0.1, the peers share this address and get different ports.
+127.0.0.1, such as macOS, the peers share this address and get different ports.
 """
 
 from __future__ import annotations
@@ -12,12 +12,14 @@ import os
 import socket
 from dataclasses import dataclass
 
+from p2p_labeldp.engines.processes import check_system
 from p2p_labeldp.errors import ConfigurationError
 
 PORT = 7741
 PEERS_PER_BLOCK = 63_998  # 256 times 250 addresses, without the reserving socket and the unused .0.2
 FIRST_RANGE_PORT, LAST_RANGE_PORT = 20_000, 60_000
 PORTS_IN_RANGE = LAST_RANGE_PORT - FIRST_RANGE_PORT - 2  # without the reserving socket and the learner
+_PORTS_BETWEEN_RUNS = 1000  # the same for runs of any size, so that none begins among ports that another will soon use
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,8 +48,9 @@ def claim(count: int) -> Block:
     """Reserves addresses for ``count`` parties.
 
     Raises:
-        ConfigurationError: There are not enough addresses, or other runs use all of them.
+        ConfigurationError: There are not enough addresses, other runs use all of them, or the system is Windows.
     """
+    check_system()
     if count > PEERS_PER_BLOCK:
         raise ConfigurationError(
             f"{count} given; one computer has addresses for at most {PEERS_PER_BLOCK}", field="data.peers"
@@ -58,11 +61,21 @@ def claim(count: int) -> Block:
         held = _listen(f"127.{octet}.0.1", PORT)
         if held is not None:
             return Block(claim=held, octet=octet, first_port=PORT)
-    for first in range(FIRST_RANGE_PORT, LAST_RANGE_PORT - count, count + 1):
+    for first in range(FIRST_RANGE_PORT, LAST_RANGE_PORT - count, _PORTS_BETWEEN_RUNS):
         held = _listen("127.0.0.1", first)
         if held is not None:
-            return Block(claim=held, octet=None, first_port=first)
+            if all(map(_is_free, range(first + 1, first + 1 + count))):
+                return Block(claim=held, octet=None, first_port=first)
+            held.close()
     raise ConfigurationError("other runs use all loopback addresses; wait until one has ended", field="network")
+
+
+def _is_free(port: int) -> bool:
+    try:
+        socket.create_server(("127.0.0.1", port)).close()  # as a party will
+    except OSError:
+        return False
+    return True
 
 
 def _listen(host: str, port: int) -> socket.socket | None:

@@ -1,7 +1,8 @@
 """Reads the resources of this computer or container: memory, processes, open files, cores and the quality of its clock.
 
 They come from files of the Linux kernel. The limits of a container are in its control group (version 1 or 2) or in a
-parent group; the part that is in use is subtracted. ``root`` replaces ``/`` in tests.
+parent group; the part that is in use is subtracted. ``root`` replaces ``/`` in tests. On macOS and Windows most of them
+are unknown.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 import ctypes
 import os
 import re
-import resource
+import sys
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -41,14 +42,14 @@ class MachineLimits:
         cores: Number of usable cores. A quota can make it a fraction.
         clock_step_seconds: Resolution of the monotonic clock.
         clock_error_seconds: Largest error of the wall clock as the kernel estimates it; None if the clock is not
-            synchronised.
+            synchronised, and on other systems than Linux.
     """
 
     memory: int | None
     memory_of: str
     processes: int | None
     processes_of: str
-    descriptors: int
+    descriptors: int | None
     addresses: int
     cores: float
     clock_step_seconds: float
@@ -66,12 +67,21 @@ def read(root: Path = Path("/")) -> MachineLimits:
         memory_of=of,
         processes=fewest,
         processes_of=fewest_of,
-        descriptors=resource.getrlimit(resource.RLIMIT_NOFILE)[1],
+        descriptors=_descriptors(),
         addresses=_addresses(),
         cores=_cores(root),
         clock_step_seconds=time.get_clock_info("monotonic").resolution,
         clock_error_seconds=_clock_error(),
     )
+
+
+def _descriptors() -> int | None:
+    if sys.platform == "win32":
+        return None
+    import resource
+
+    hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    return None if hard == resource.RLIM_INFINITY else hard  # macOS says so, but has a limit
 
 
 def _number(file: Path) -> int | None:
@@ -93,6 +103,10 @@ def _available(root: Path) -> int | None:
 
 def _processes(root: Path) -> int | None:
     """Returns how many processes can still be started. ``RLIMIT_NPROC`` limits those of each user except root."""
+    if sys.platform == "win32":
+        return None
+    import resource
+
     kernel = root / "proc/sys/kernel"
     try:
         running = int((root / "proc/loadavg").read_text().split()[3].partition("/")[2])
@@ -107,9 +121,9 @@ def _processes(root: Path) -> int | None:
 
 def _threads_of(root: Path, uid: int) -> int:
     count = 0
-    for entry in (root / "proc").iterdir():
+    for entry in root.glob("proc/[0-9]*"):
         try:
-            status = (entry / "status").read_text() if entry.name.isdigit() else ""
+            status = (entry / "status").read_text(errors="replace")
         except OSError:  # the process has ended
             continue
         if re.search(rf"^Uid:\t{uid}\b", status, re.M):
@@ -166,7 +180,7 @@ def _processes_of_groups(root: Path) -> list[tuple[int, str]]:
 
 
 def _cores(root: Path) -> float:
-    cores = float(len(os.sched_getaffinity(0)))
+    cores = float(len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1)
     for group in _groups(root, "cpu"):
         try:
             quota, period = (group / "cpu.max").read_text().split()[:2]
@@ -191,6 +205,8 @@ def _addresses() -> int:
 
 def _clock_error() -> float | None:
     """Reads the estimated error of the clock with ``adjtimex``, which changes nothing here."""
+    if sys.platform != "linux":
+        return None
     timex = ctypes.create_string_buffer(_TIMEX_BYTES)
     try:
         state = ctypes.CDLL(None).adjtimex(timex)

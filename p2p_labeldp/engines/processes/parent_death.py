@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import atexit
 import ctypes
 import os
-import resource
 import signal
 import sys
+from contextlib import suppress
 from functools import cache
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.engines.processes import check_system
 
 _PR_SET_PDEATHSIG = 1
+_LOOK_SECONDS = 1.0  # between two looks at the parent, where the kernel does not watch it
+_DESCRIPTORS = (1 << 20, 1 << 16, 24_576, 10_240)  # to ask for in turn; macOS allows at least the last
 
 
 @cache
@@ -21,23 +24,41 @@ def _libc() -> ctypes.CDLL:
 
 
 def tie(parent: int) -> None:
-    """Tells the kernel to kill this process when ``parent`` ends. If it has ended already, this process exits at once.
+    """Makes this process end when ``parent`` ends. If it has ended already, this process exits at once.
 
-    Each child must call this itself, because a fork clears the setting.
+    Each child must call this itself, in its main thread, because a fork clears the setting. Linux kills the process.
+    On other systems a timer looks at the parent. A thread could wait instead, but the zygote must fork without threads.
 
     Raises:
-        ConfigurationError: The system is not Linux.
+        ConfigurationError: The system is Windows.
     """
-    if sys.platform != "linux":
-        raise ConfigurationError("the engine 'processes' needs Linux; use --engine virtual")
-    if _libc().prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0) != 0:
-        raise OSError(ctypes.get_errno(), "prctl(PR_SET_PDEATHSIG) failed")
-    if os.getppid() != parent:
-        os._exit(1)
+
+    def exit_without_parent(*_signal: object) -> None:
+        if os.getppid() != parent:
+            os._exit(1)
+
+    check_system()
+    if sys.platform == "linux":
+        if _libc().prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0) != 0:
+            raise OSError(ctypes.get_errno(), "prctl(PR_SET_PDEATHSIG) failed")
+    elif sys.platform != "win32":
+        signal.signal(signal.SIGALRM, exit_without_parent)
+        signal.setitimer(signal.ITIMER_REAL, _LOOK_SECONDS, _LOOK_SECONDS)
+        atexit.register(signal.setitimer, signal.ITIMER_REAL, 0)  # an exiting interpreter has no handler
+    exit_without_parent()
 
 
 def raise_descriptor_limit() -> int:
-    """Raises the soft limit on open files to the hard limit, and returns it."""
-    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    return hard
+    """Raises the soft limit on open files as far as the system allows, and returns it. Windows has no such limit."""
+    if sys.platform == "win32":
+        return sys.maxsize
+    import resource
+
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    # macOS calls the hard limit infinite, but refuses a soft limit above a number of its own.
+    for wanted in _DESCRIPTORS if hard == resource.RLIM_INFINITY else (hard, *_DESCRIPTORS):
+        if soft != resource.RLIM_INFINITY and wanted > soft:
+            with suppress(ValueError, OSError):
+                resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
+                return wanted
+    return soft

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 import ssl
+import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
@@ -141,6 +142,6 @@ def _bindable_socket(info: Any) -> socket.socket:
     So two connections from one address can have the same port if they have different destinations.
     """
     sock = socket.socket(*info[:3])
-    if hasattr(socket, "SO_BINDTODEVICE"):  # Linux
+    if sys.platform == "linux":
         sock.setsockopt(socket.IPPROTO_IP, _IP_BIND_ADDRESS_NO_PORT, 1)
     return sock

@@ -94,6 +94,19 @@ def test_with_only_one_address_peers_get_different_ports(claimed, monkeypatch):
     assert not claims & set(found)
 
 
+def test_with_only_one_address_a_port_of_another_program_is_avoided(claimed, monkeypatch):
+    limit_addresses(monkeypatch, ["127.0.0.1"])
+    first = claimed(5)
+    with socket.create_server(first.address(4)):
+        first.claim.close()
+        assert first.address(4) not in places(claimed(5), 5)
+
+
+def test_with_only_one_address_a_small_run_avoids_the_ports_of_a_larger_one(claimed, monkeypatch):
+    limit_addresses(monkeypatch, ["127.0.0.1"])
+    assert not set(places(claimed(50), 50)) & set(places(claimed(5), 5))
+
+
 def test_an_error_says_that_all_addresses_are_in_use(monkeypatch):
     limit_addresses(monkeypatch, [])
     with pytest.raises(ConfigurationError, match=r"^network: "):

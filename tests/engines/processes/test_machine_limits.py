@@ -35,7 +35,7 @@ def test_without_control_groups_the_computer_sets_the_limits(machine, monkeypatc
 
 
 def test_the_process_limit_of_a_user_does_not_apply_to_root(machine, monkeypatch):
-    monkeypatch.setattr(machine_limits.resource, "getrlimit", lambda _: (1000, 5000))
+    monkeypatch.setattr("resource.getrlimit", lambda _: (1000, 5000))
     monkeypatch.setattr(machine_limits.os, "geteuid", lambda: 1000)
     monkeypatch.setattr(machine_limits.os, "getuid", lambda: 1000)
     machine.put("proc/12/status", "Uid:\t1000\t1000\t1000\t1000\nThreads:\t3\n")

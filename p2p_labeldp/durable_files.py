@@ -1,0 +1,122 @@
+"""Writes files so that they survive a crash or a power failure, and locks them, on Linux, macOS and Windows."""
+
+from __future__ import annotations
+
+import errno
+import os
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from pathlib import Path
+
+if sys.platform == "win32":
+    import msvcrt
+else:
+    import fcntl
+
+BINARY: int = getattr(os, "O_BINARY", 0)
+"""Flag of ``os.open`` without which Windows changes line ends."""
+
+_LOCKED_BYTE = 1 << 30  # beyond the content, because Windows lets nobody else read a locked byte
+_PAUSE_SECONDS = 0.05  # between two attempts on Windows
+_RENAME_ATTEMPTS = 40
+
+
+def flush(descriptor: int) -> None:
+    """Returns when an open file is on disk."""
+    if sys.platform != "win32" and hasattr(fcntl, "F_FULLFSYNC"):  # on macOS, fsync leaves data in the drive's cache
+        try:
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+            return
+        except OSError as exc:
+            if exc.errno not in (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL):  # as some network drives answer
+                raise
+    os.fsync(descriptor)
+
+
+def sync(path: Path) -> None:
+    """Returns when the content of a file, or the names in a directory, are on disk.
+
+    Windows cannot do this for a directory. There, a new name reaches the disk when its file is synced.
+    """
+    if sys.platform == "win32" and path.is_dir():
+        return
+    descriptor = os.open(path, os.O_RDWR | BINARY if sys.platform == "win32" else os.O_RDONLY)
+    try:
+        flush(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def sync_name(file: Path) -> None:
+    """Returns when the name of a file that was created or renamed is on disk."""
+    sync(file if sys.platform == "win32" else file.parent)
+
+
+def replace(path: Path, content: bytes) -> None:
+    """Replaces the content of a file atomically. Only its owner can read the file, except on Windows."""
+    new = path.with_name(f"{path.name}.new")
+    try:
+        _write(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), content)
+        _rename(new, path)
+        sync_name(path)
+    except OSError as exc:
+        raise OSError(f"{str(path)!r} can't be written: {exc.strerror}") from exc
+
+
+def create(path: Path, content: bytes) -> None:
+    """Creates a file atomically, unless it exists. So of several processes that try at once, all read one content."""
+    descriptor, new = tempfile.mkstemp(dir=path.parent)
+    try:
+        _write(descriptor, content)
+        with suppress(FileExistsError):
+            os.link(new, path)  # unlike a rename, it never replaces a file
+    finally:
+        os.unlink(new)
+    sync_name(path)
+
+
+def _write(descriptor: int, content: bytes) -> None:
+    with os.fdopen(descriptor, "wb") as file:
+        file.write(content)
+        file.flush()
+        flush(descriptor)
+
+
+def _rename(new: Path, path: Path) -> None:
+    """Renames a file. Windows refuses while another program, such as a virus scanner, has either file open."""
+    for _ in range(_RENAME_ATTEMPTS if sys.platform == "win32" else 0):
+        with suppress(PermissionError):
+            return os.replace(new, path)
+        time.sleep(_PAUSE_SECONDS)
+    return os.replace(new, path)
+
+
+def lock(descriptor: int, *, wait: bool = False) -> None:
+    """Locks an open file until it is closed or its process ends. Others can still read the file.
+
+    Raises:
+        BlockingIOError: The file is locked already, and ``wait`` is false.
+    """
+    if sys.platform == "win32":
+        position = os.lseek(descriptor, 0, os.SEEK_CUR)
+        os.lseek(descriptor, _LOCKED_BYTE, os.SEEK_SET)
+        try:
+            while True:
+                with suppress(PermissionError):
+                    return msvcrt.locking(descriptor, msvcrt.LK_NBLCK, 1)
+                if not wait:
+                    raise BlockingIOError(errno.EAGAIN, "the file is locked")
+                time.sleep(_PAUSE_SECONDS)
+        finally:
+            os.lseek(descriptor, position, os.SEEK_SET)
+    else:
+        return fcntl.flock(descriptor, fcntl.LOCK_EX | (0 if wait else fcntl.LOCK_NB))
+
+
+def open_to_lock(directory: Path) -> int:
+    """Returns a descriptor with which ``lock`` locks a directory. Windows opens none, so it gets a file in it."""
+    if sys.platform == "win32":
+        return os.open(directory / ".lock", os.O_RDWR | os.O_CREAT, 0o600)
+    return os.open(directory, os.O_RDONLY)
