@@ -1,10 +1,10 @@
 """Time and CPU time of a round of ten thousand peers in clusters of 100, in a few processes.
 
-    python benchmarks/packed_peers.py [--peers 10000] [--per-process 5000] [--slow 1]
+    python benchmarks/packed_peers.py [--peers 10000] [--per-process 5000] [--clock simulated] [--slow 1]
 
 Each peer has its own address, key, server and state. Peers use HTTP even within one process. The phases have their
-default lengths and end early; ``--slow 2`` doubles their deadlines. The floor is the CPU time of as many signed
-requests without any protocol, on all cores and without a pause. The exit status is 1 unless all peers report.
+default lengths and end early; ``--slow 2`` doubles their deadlines, for ``--clock real``. The floor is the CPU time of
+as many signed requests without any protocol, on all cores and without a pause. The exit status is 1 unless all report.
 
 A process verifies each record once for all its peers, so use as many processes as there are cores.
 """
@@ -83,11 +83,14 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--peers", type=int, default=10_000)
     parser.add_argument("--per-process", type=int, default=5000)
+    parser.add_argument("--clock", default="simulated", choices=("simulated", "real"))
     parser.add_argument("--slow", type=float, default=1.0, help="factor for the length of each phase")
     parser.add_argument("--graph", default="seeds", choices=("seeds", "random_regular"), help="of first contacts")
     options = parser.parse_args()
     chosen = study_of(options.peers, per_process=options.per_process, graph=options.graph)
-    chosen = dataclasses.replace(chosen, terms=chosen.terms.slowed(options.slow))
+    chosen = dataclasses.replace(
+        chosen, terms=chosen.terms.slowed(options.slow), simulated_clock=options.clock == "simulated"
+    )
     began, cpu = time.monotonic(), cpu_seconds()
     played = launcher.play(chosen)
     took, cpu = time.monotonic() - began, cpu_seconds() - cpu

@@ -1,28 +1,38 @@
 """Time and CPU time of whole commands that run rounds of peer processes, with default settings.
 
-    python benchmarks/rounds.py [demo] [masked] [64] [1000] [by-hand]
+    python benchmarks/rounds.py [demo] [packed] [real] [masked] [64] [1000] [loaded] [by-hand] [--beside PYTHON]
 
-Targets on two idle cores: the demo in 40 s with 50 s of CPU time, and with masked counts at most twice its CPU time; 64
-peers in 15 s; 1,000 in 70 s; three peers by hand in 5 s from the last joining to the last report.
+``--beside`` also runs each round with the Python of another environment, such as an earlier release, and prints ratios.
+``loaded`` runs the demo beside four busy loops, and stops all its processes for 20 s in the exchange.
+
+Targets on idle cores: wall time is at most 1.2 times the CPU time over the cores. Masked counts take at most twice the
+demo's CPU time. Three peers by hand need at most 5 s from the last joining to the last report.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
+import os
 import resource
+import signal
 import subprocess
 import sys
 import tempfile
 import time
 from functools import partial
 
-COMMAND = sys.executable, "-m", "p2p_labeldp"
+PROGRAM = "-P", "-m", "p2p_labeldp"
+COMMAND = sys.executable, *PROGRAM
 ROUNDS = {
     "demo": [],
+    "packed": ["network.peers_per_process=228"],
+    "real": ["network.clock=real"],
     "masked": ["mechanism.kind=masked_counts"],
     "64": ["data.peers=64", "clusters.count=2"],
     "1000": ["data.name=synthetic", "data.peers=1000", "clusters.count=25"],
 }
+BUSY_LOOPS, STOPPED_SECONDS = 4, 20.0
 
 
 def cpu_seconds() -> float:
@@ -30,15 +40,56 @@ def cpu_seconds() -> float:
     return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
 
-def run(name: str) -> float:
-    """Prints the figures of one round, and returns its CPU time."""
+def run(name: str, python: str = sys.executable) -> tuple[float, float]:
+    """Prints the figures of one round, and returns its wall time and CPU time."""
     began, before = time.monotonic(), cpu_seconds()
     settings = [f"--set={setting}" for setting in ROUNDS[name]]
-    result = json.loads(subprocess.check_output([*COMMAND, "run", "--json", "--quiet", *settings]))
+    result = json.loads(subprocess.check_output([python, *PROGRAM, "run", "--json", "--quiet", *settings]))
     took, cpu = time.monotonic() - began, cpu_seconds() - before
-    print(f"{name}: {result['outcomes']}, {took:.1f} s, {cpu:.1f} s of CPU, {result['messages']:,} messages")
+    print(
+        f"{name}, version {result['versions']['p2p_labeldp']}: {result['outcomes']}, {took:.1f} s, {cpu:.1f} s of CPU,"
+        f" {took * (os.cpu_count() or 1) / cpu:.2f} times the CPU time over the cores, {result['messages']:,} messages"
+    )
     print("   ", ", ".join(f"{phase} {seconds:.1f}" for phase, seconds in result["seconds"].items()), flush=True)
-    return cpu
+    return took, cpu
+
+
+def family(pid: int) -> list[int]:
+    """Returns a process and all its descendants."""
+    lines = subprocess.check_output(["/bin/ps", "-e", "-o", "pid=", "-o", "ppid="], text=True).splitlines()
+    pairs, found = [tuple(map(int, line.split())) for line in lines], [pid]
+    for member in found:
+        found += [child for child, parent in pairs if parent == member]
+    return found
+
+
+def loaded() -> None:
+    """Prints the outcomes of the demo on an overloaded computer, and compares it with the population engine."""
+    command, began = [*COMMAND, "run", "--json", "--set=output.reports=true"], time.monotonic()
+    loops = [subprocess.Popen([sys.executable, "-c", "while True: pass"]) for _ in range(BUSY_LOOPS)]
+    try:
+        with subprocess.Popen(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as demo:
+            next(line for line in demo.stderr if "in a roster" in line)
+            time.sleep(3.0)  # until peers have the timetable
+            processes = family(demo.pid)
+            try:
+                for pid in processes:
+                    os.kill(pid, signal.SIGSTOP)
+                time.sleep(STOPPED_SECONDS)
+            finally:
+                for pid in processes:
+                    os.kill(pid, signal.SIGCONT)
+            result = json.loads(demo.communicate()[0])
+    finally:
+        for loop in loops:
+            loop.kill()
+            loop.wait()
+    took = time.monotonic() - began
+    same = (
+        result["reports"]
+        == json.loads(subprocess.check_output([*command, "--engine=population", "--quiet"]))["reports"]
+    )
+    print(f"loaded: {result['outcomes']}, {took:.0f} s, {len(processes)} processes stopped; the same reports: {same}")
 
 
 def by_hand() -> None:
@@ -65,12 +116,22 @@ def by_hand() -> None:
 
 
 def main() -> None:
-    names = sys.argv[1:] or [*ROUNDS, "by-hand"]
-    if not set(names) <= {*ROUNDS, "by-hand"}:
-        sys.exit(__doc__)
-    cpu = {name: run(name) for name in names if name in ROUNDS}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*")
+    parser.add_argument("--beside", metavar="PYTHON")
+    options, known = parser.parse_args(), [*ROUNDS, "loaded", "by-hand"]
+    names, cpu = options.names or known, {}
+    if not set(names) <= set(known):
+        parser.error(f"the names are {', '.join(known)}")
+    for name in filter(ROUNDS.__contains__, names):
+        took, cpu[name] = run(name)
+        if options.beside and name != "real":  # earlier releases have only that clock
+            other_took, other_cpu = run(name, options.beside)
+            print(f"    {took / other_took:.2f} of its wall time, {cpu[name] / other_cpu:.2f} of its CPU time")
     if {"demo", "masked"} <= cpu.keys():
         print(f"masked counts take {cpu['masked'] / cpu['demo']:.2f} times the CPU time of resampling")
+    if "loaded" in names:
+        loaded()
     if "by-hand" in names:
         by_hand()
 

@@ -15,12 +15,11 @@ import resource
 import statistics
 import subprocess
 import sys
-import threading
 import time
 from pathlib import Path
 
 SETTINGS = {"data.name": "synthetic", "clusters.count": 25}
-LOOK_SECONDS = 30.0, 55.0  # after the start: while joining, and around the end of the exchange
+LOOK_AT = "in a roster", "done with the exchange"  # lines of progress
 
 
 def private_kilobytes() -> list[int]:
@@ -41,25 +40,24 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--peers", type=int, default=1000)
     peers = parser.parse_args().peers
-    command = [sys.executable, "-m", "p2p_labeldp", "run", "breast-cancer", "--json", "--quiet"]
+    command = [sys.executable, "-m", "p2p_labeldp", "run", "breast-cancer", "--json"]
     for key, value in {**SETTINGS, "data.peers": peers}.items():
         command += ["--set", f"{key}={value}"]
-    seen: list[list[int]] = []
-    timers = [threading.Timer(at, lambda: seen.append(private_kilobytes())) for at in LOOK_SECONDS]
     began = time.monotonic()
-    for timer in timers:
-        timer.daemon = True
-        timer.start()
-    done = subprocess.run(command, capture_output=True, check=True)
+    with subprocess.Popen(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as run:
+        seen = {}
+        for step in LOOK_AT:
+            next(line for line in run.stderr if step in line)
+            seen[step] = private_kilobytes()
+        result = json.loads(run.communicate()[0])
     took = time.monotonic() - began
-    result = json.loads(done.stdout)
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     cpu = used.ru_utime + used.ru_stime
     print(f"{peers} peers: {result['outcomes']}, {took:.1f} s, {cpu:.0f} s of CPU, {1000 * cpu / peers:.0f} ms a peer")
-    for at, sizes in zip(LOOK_SECONDS, seen, strict=False):
+    for step, sizes in seen.items():
         if sizes:
             print(
-                f"after {at:.0f} s: {len(sizes)} processes, private memory median "
+                f"{step}: {len(sizes)} processes, private memory median "
                 f"{statistics.median(sizes) / 1024:.1f} MiB, largest {max(sizes) / 1024:.1f} MiB"
             )
     return 0 if result["outcomes"] == {"reported": peers} else 1
