@@ -22,7 +22,7 @@ KIND = "timetable"
 # Length of the exchange phase, in multiples of the time in which all rosters were delivered. For its roster a peer
 # verifies the records of all members; in the exchange phase it sends a label request and five probes.
 EXCHANGE_TIMES = 3.0
-LEAST_EXCHANGE_SECONDS = 1.0
+LEAST_EXCHANGE_SECONDS = 3.0  # a peer writes to its disk several times; if that takes too long, its label is lost
 # Peers of a local run share one computer, and wait for its cores instead of the network. The factors below multiply the
 # time in which the rosters were accepted. The exchange needs about half of that time with one peer in each process, and
 # all of it with many peers per process. The rest is a margin for other programs.

@@ -259,7 +259,9 @@ def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_
     assert [made(members=members)[1].exchange - 1 for members in (10, 1000, 10_000)] == [6, 10, 30]
 
 
-@pytest.mark.parametrize(("local", "took", "seconds"), [(True, 3, 9), (True, 7, 14), (True, 10, 15), (False, 10, 24)])
+@pytest.mark.parametrize(
+    ("local", "took", "seconds"), [(True, 3, 9), (True, 7, 14), (True, 10, 15), (False, 10, 24), (False, 0.1, 3)]
+)
 def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, local, took, seconds):
     parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
     opened = replace(parties.opened, manifest=msgspec.structs.replace(parties.opened.manifest, study=local))
