@@ -52,8 +52,8 @@ def request_last(monkeypatch):
     monkeypatch.setattr(probes.Calls, "on_alarm", unequal)
 
 
-@pytest.mark.parametrize("switch_off", [faster_probes, request_last])
-def test_the_search_finds_a_schedule_if_calls_are_not_equal(switch_off, monkeypatch):
-    """Control."""
+@pytest.mark.parametrize(("switch_off", "first"), [(faster_probes, 20), (request_last, 2)])
+def test_the_search_finds_a_schedule_if_calls_are_not_equal(switch_off, first, monkeypatch):
+    """Control. To save time, it starts with the first seed that shows the fault."""
     switch_off(monkeypatch)
-    assert any(schedules.search(range(seed, seed + 1), "manifest")[1] for seed in range(50))
+    assert any(schedules.search(range(seed, seed + 1), "manifest")[1] for seed in range(first, first + 50))
