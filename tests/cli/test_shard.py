@@ -3,15 +3,14 @@
 import json
 import re
 import subprocess
-import sys
 
 import pytest
+import unhurried
 from free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
 
-PHASES = {"join": 12, "exchange": 5, "closing": 5, "report": 3}
 KEY = "5e" * 32
 
 
@@ -46,15 +45,13 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
     address = f"{keys_of(key)[1]}@127.0.0.1:{at}"
     file = tmp_path / "shard.json"
     file.write_text(json.dumps(shard_of(learner=address) | {"peers": peers}))
-    settings = [text for name, value in PHASES.items() for text in ("--set", f"exchange.deadlines.{name}={value}")]
+    serving = ("learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--bind", "0.0.0.0", "--key", key)
     commands = (
-        ["learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--bind", "0.0.0.0", "--key", key, "--json", *settings],
+        [*serving, "--json", *unhurried.SETTINGS],
         ["shard", str(file), "--state", str(tmp_path / "state"), "--bind", "0.0.0.0", "--json"],
     )
     running = [
-        subprocess.Popen(
-            [sys.executable, "-m", "p2p_labeldp", *one], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
-        )
+        subprocess.Popen([*unhurried.COMMAND, *one], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         for one in commands
     ]
     try:

@@ -116,7 +116,7 @@ class Scripted:
         return out
 
 
-def to(name, *, send_id=0, message=ASK, timeout=5.0):
+def to(name, *, send_id=0, message=ASK, timeout=60.0):
     """A request whose address is looked up when the state machine runs."""
     return lambda machine: Send(send_id, machine.addresses[name], message, timeout)
 

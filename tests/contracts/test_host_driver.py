@@ -19,7 +19,7 @@ from p2p_labeldp.protocol.address import Address
 class HostDriver:
     """Runs one host per state machine, all in one event loop, on loopback addresses."""
 
-    unit = 0.25
+    unit = 0.05
 
     def __init__(self, parties):
         self._parties = parties

@@ -7,25 +7,24 @@ import signal
 import socket
 import stat
 import subprocess
-import sys
 import time
 from pathlib import Path
 
 import numpy as np
 import pytest
+import unhurried
 from free_ports import free_ports
 from results.statement.secrecy import told
 
 from p2p_labeldp.cli.app import main
 
 CLASSES = "malignant,benign"
-PHASES = {"join": 12, "exchange": 5, "closing": 5, "report": 3}
 PATIENCE = 900  # seconds until a command that should end counts as failed
 
 
 def command(*arguments, **options):
     return subprocess.Popen(
-        [sys.executable, "-m", "p2p_labeldp", *arguments],
+        [*unhurried.COMMAND, *arguments],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,
@@ -33,21 +32,11 @@ def command(*arguments, **options):
     )
 
 
-def seconds_to_start(out):
-    """Measures how long a command takes to start on this computer now. All peers start at the same time when the round
-    is open, and a restarted learner starts in the middle of its round. The deadlines of a manifest are counted from its
-    creation, before anything starts."""
-    began = time.monotonic()
-    make = ["-m", "p2p_labeldp", "examples", "breast-cancer", "--count", "3", "--out", str(out)]
-    subprocess.run([sys.executable, *make], check=True, capture_output=True)
-    return time.monotonic() - began
-
-
 @pytest.mark.processes
 @pytest.mark.parametrize("kind", ["open", "allowlist", "of a manifest"])
 def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, kind):
     signed_before = kind == "of a manifest"
-    starting = seconds_to_start(tmp_path / "people")
+    assert main(["examples", "breast-cancer", "--count", "3", "--out", str(tmp_path / "people")]) == 0
     ids = []
     for i in range(3):
         capsys.readouterr()
@@ -62,15 +51,13 @@ def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, kind):
             assert main(["enrol", peer_id, "--key", key, "--out", file]) == 0
         brings = [("--enrolment", file) for file in enrolments]
     at, *places = free_ports(4)
-    phases = PHASES | {"join": PHASES["join"] * signed_before + max(PHASES["join"], 6 * starting)}
-    settings = [text for name, value in phases.items() for text in ("--set", f"exchange.deadlines.{name}={value:.0f}")]
     round_key, more = tmp_path / "round.round-key", []
     if signed_before:
         more = ["--key", str(tmp_path / "learner.key"), "--manifest", str(tmp_path / "round")]
         assert main(["keygen", more[1]]) == 0
-        assert main(["manifest", "create", "by-hand", "--out", more[3], *more[:2], *settings]) == 0
+        assert main(["manifest", "create", "by-hand", "--out", more[3], *more[:2], *unhurried.SETTINGS]) == 0
         assert round_key.exists()
-    serve = ["learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--json", *settings, *listed, *more]
+    serve = ["learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--json", *unhurried.SETTINGS, *listed, *more]
     learner = command(*serve, "--out", str(tmp_path / "out"))
     running = [learner]
     try:
@@ -186,15 +173,14 @@ def test_round_key_is_kept_if_the_learner_cannot_listen(signed, capsys):
 @pytest.mark.processes
 def test_restarted_learner_has_every_report(tmp_path, capsys):
     """The learner is killed when its peers have their roster. The same command then continues the round."""
-    starting = seconds_to_start(tmp_path / "people")
+    assert main(["examples", "breast-cancer", "--count", "3", "--out", str(tmp_path / "people")]) == 0
     for name in (*range(3), "learner"):
         assert main(["keygen", str(tmp_path / f"{name}.key")]) == 0
     ids = capsys.readouterr().out.split()[-4:]
     at, *places = free_ports(4)
     serving = ["learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--key", str(tmp_path / "learner.key"), "--json"]
-    serving += ["--out", str(tmp_path / "out")]
-    for name, value in {**PHASES, "join": max(12, 6 * starting), "report": max(25, 12 * starting)}.items():
-        serving += ["--set", f"exchange.deadlines.{name}={value:.0f}"]
+    # A restarted learner does not release its peers, so they stay until the closing deadline.
+    serving += ["--out", str(tmp_path / "out"), *unhurried.SETTINGS, "--set=exchange.deadlines.closing=12"]
     running = [command(*serving)]
     try:
         address = re.search(r"[0-9a-f]{64}@127\.0\.0\.1:\d+", running[0].stderr.readline())[0]
@@ -325,12 +311,8 @@ def test_three_peers_add_up_masked_counts_and_their_labels_are_spent(tmp_path, c
         assert main(["keygen", f"{number}.key"]) == 0
     ids, ports = capsys.readouterr().out.split()[-4:], free_ports(4)
     own = [("--key", f"{i}.key", "--listen", f"127.0.0.1:{port}", "--json") for i, port in enumerate(ports)]
-    settings = [
-        "mechanism.kind=masked_counts",
-        "exchange.quorum=3",
-        *(f"exchange.deadlines.{name}=200" for name in PHASES),
-    ]
-    serving = ("learner", "by-hand", *own[3], *(f"--set={one}" for one in settings))
+    steps = [f"--set=exchange.deadlines.{name}=200" for name in ("exchange", "report")]
+    serving = ("learner", "by-hand", *own[3], "--set=mechanism.kind=masked_counts", *unhurried.SETTINGS, *steps)
     known = (
         "--classes",
         CLASSES,

@@ -10,7 +10,6 @@ import dataclasses
 import re
 import subprocess
 import threading
-import time
 from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -29,7 +28,6 @@ from p2p_labeldp.engines.processes import launcher, supervisor
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import SHORT_ID, Accepted, Asked, Exchanged, Flipped
 from p2p_labeldp.protocol import report, wire
-from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Answer, Ask, Report
 from p2p_labeldp.protocol.report import answer_info
 
@@ -161,12 +159,11 @@ def read(directory):
 
 @pytest.fixture(scope="module")
 def captures(study_of, tmp_path_factory):
-    deadlines = Deadlines(join=20.0, exchange=27.0, closing=33.0, report=36.0)
-    study = study_of(seed=8, sizes=SIZES, deadlines=deadlines, gossip_period=0.4, flip_probability=FLIP)
+    study = study_of(seed=8, sizes=SIZES, flip_probability=FLIP)
+    study = dataclasses.replace(study, simulated_clock=True)
     place = tmp_path_factory.mktemp("taps")
 
     def play(name):
-        time.sleep(2.0 * rounds.index(name))  # eight interpreters that start at once stall the rounds of other tests
         (place / name).mkdir()
         TAP.round = place / name, name
         return name, Capture(study, launcher.play(study), *read(place / name))

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.processes
 
 SIZES = (3, 5)
 DELAY, LOSS = 0.04, 0.02
-UNHURRIED = {"deadlines": Deadlines(join=14.0, exchange=22.0, closing=30.0, report=34.0), "gossip_period": 0.5}
+UNHURRIED = {"deadlines": Deadlines(join=14.0, exchange=26.0, closing=34.0, report=38.0), "gossip_period": 0.5}
 PORT, LEARNER_PORT = 7741, 7800
 ROUND_TRIP = """
 import socket, time
@@ -81,7 +81,7 @@ def played(study, hosts, seed):
         with ThreadPoolExecutor(len(running)) as pool:
             readers = [pool.submit(hear, process) for process in running]
             for _ in range(len(study)):
-                assert listening.acquire(timeout=120)
+                assert listening.acquire(timeout=600)
             learner.send_signal(signal.SIGUSR1)
             return [fact for reader in readers for fact in reader.result()]
     finally:

@@ -21,12 +21,13 @@ from engines.processes.test_launcher import processes_of, started, wait_for
 from free_ports import free_ports
 from network.http.wire import ADA, BEN, Place, ask, client, clock, listening, parsed, request, send
 from network.test_peers import REPORTED, SKEW, play
+from own_clock import on_own_clock
 from protocol.lives import LEARNER, Lives
 from protocol.scenes import Scene
 
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
-from p2p_labeldp.events import Answered, Asked, Committed, Ended, Outcome, Reason
+from p2p_labeldp.events import Answered, Asked, Ended, Joined, Outcome, Reason
 from p2p_labeldp.network import peers as peer_process
 from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.network.http.server import SHUTDOWN_SECONDS
@@ -109,8 +110,8 @@ async def test_2_a_restarted_member_answers_peers_that_asked_before():
 # -- 3: clocks ------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.processes
 @pytest.mark.parametrize(("off", "expected"), [(1.0, REPORTED), (6.0, REPORTED), (600.0, SKEW)])
+@on_own_clock
 async def test_3_a_clock_1_or_6_seconds_off_works_and_one_600_off_ends_as_clock_skew(
     tmp_path, monkeypatch, off, expected
 ):
@@ -164,18 +165,25 @@ def test_6_peers_that_selected_a_suspended_member_abstain_and_the_round_ends_in_
     study = study_of(seed=7, sizes=(12,), deadlines=deadlines, gossip_period=0.4, tolerated_loss=0.5)
     drawn = {fact.peer: fact.mate for fact in virtual.play(study).facts if isinstance(fact, Asked)}
     mate, _ = collections.Counter(mate for peer, mate in drawn.items() if peer != mate).most_common(1)[0]
-    committed, stopped = [], []
+    joined, ended, stopped = set(), set(), []
+
+    def suspend(pid):
+        os.kill(pid, signal.SIGSTOP)
+        stopped.append(pid)
 
     def stop_one(fact):
-        committed.append(isinstance(fact, Committed))
-        if sum(committed) == len(study) and not stopped:
-            peers = in_the_order_of_their_forks(processes_of(os.getpid()))
-            stopped.append(peers[mate])
-            os.kill(peers[mate], signal.SIGSTOP)
-            threading.Timer(20.0, os.kill, (peers[mate], signal.SIGCONT)).start()
+        """Suspends the member in the middle of the join phase, until all others have ended."""
+        if isinstance(fact, Joined):
+            joined.add(fact.peer)
+            if len(joined) == len(study):
+                pid = in_the_order_of_their_forks(processes_of(os.getpid()))[mate]
+                threading.Timer((deadlines.join - fact.at) / 2, suspend, (pid,)).start()
+        elif isinstance(fact, Ended) and fact.peer != mate:
+            ended.add(fact.peer)
+            if len(ended) == len(study) - 1:
+                os.kill(*stopped, signal.SIGCONT)
 
-    played = launcher.play(study, on_fact=stop_one)
-    assert stopped
+    played = launcher.play(study, on_fact=stop_one)  # on the real clock: a suspended process holds the simulated one
     ends = {fact.peer: fact for fact in played.facts if isinstance(fact, Ended)}
     assert len(ends) == len(study)
     asked_it = [ends[peer] for peer in drawn if drawn[peer] == mate != peer]

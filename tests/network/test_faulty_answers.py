@@ -9,6 +9,7 @@ import dataclasses
 import re
 
 import pytest
+from own_clock import on_own_clock
 
 from network.test_peers import REPORTED, play
 from p2p_labeldp.crypto import http_signatures as signatures
@@ -18,8 +19,6 @@ from p2p_labeldp.network.http import HttpServer, posting
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.messages import Answer
 from p2p_labeldp.protocol.peer.resampling import Exchange
-
-pytestmark = pytest.mark.processes
 
 NO_ANSWER = (Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)
 
@@ -118,6 +117,7 @@ async def spoilt(directory, monkeypatch, fault):
 
 
 @pytest.mark.parametrize("why", FAULTS)
+@on_own_clock
 async def test_a_response_with_an_http_fault_does_not_count_and_its_recipient_abstains(tmp_path, monkeypatch, why):
     fault, _ = FAULTS[why]
     ends, facts, visits = await spoilt(tmp_path, monkeypatch, fault)
@@ -128,6 +128,7 @@ async def test_a_response_with_an_http_fault_does_not_count_and_its_recipient_ab
 
 
 @pytest.mark.parametrize("why", FAULTS)
+@on_own_clock
 async def test_without_the_check_the_same_response_counts(tmp_path, monkeypatch, why):
     fault, unchecked = FAULTS[why]
     if why == "a redirect":  # its status is covered by the signature
@@ -137,6 +138,7 @@ async def test_without_the_check_the_same_response_counts(tmp_path, monkeypatch,
     assert ends == [REPORTED] * 3
 
 
+@on_own_clock
 async def test_without_a_fault_all_peers_report(tmp_path, monkeypatch):
     ends, _, _ = await spoilt(tmp_path, monkeypatch, lambda _server, response, _elsewhere: None)
     assert ends == [REPORTED] * 3

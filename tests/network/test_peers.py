@@ -1,6 +1,6 @@
 """Deployed peers and their learner with real connections: policy, ledger and refusals as a user sees them.
 
-The rounds take seconds, because real connections need real time. No test asserts a duration.
+All parties share one event loop, whose clock moves only when they all wait.
 """
 
 import asyncio
@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 from altering import altered
 from free_ports import free_ports
+from own_clock import on_own_clock
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
@@ -42,8 +43,6 @@ from p2p_labeldp.protocol.peer.policy import Policy
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.protocol.stored_events import JoinedAs
 
-pytestmark = pytest.mark.processes
-
 LEARNER, ENROLMENT = Keys(b"L" * 32), Keys(b"E" * 32)
 ROUND_KEY = Keys(b"R" * 32).sealing_public
 REPORTED, SPENT = (Outcome.REPORTED, None), (Outcome.REFUSED, Reason.LABEL_SPENT)
@@ -60,9 +59,7 @@ def terms(**changes):
         "flip_probability": None,
         "tolerated_loss": 0.05,
         "minimum_size": 3,
-        # The work takes a hundredth of this time. The rest is a reserve for a busy computer and for garbage collection.
-        # The last label request has only a quarter of the exchange phase, in which all three peers wait for the disk.
-        "deadlines": Deadlines(join=5.0, exchange=17.0, closing=21.0, report=22.0),
+        "deadlines": Deadlines(join=5.0, exchange=9.0, closing=13.0, report=15.0),
         "gossip_period": 0.2,
         "study": False,
     }
@@ -155,6 +152,7 @@ def told_by(directory):
     return found
 
 
+@on_own_clock
 async def test_a_label_is_released_once_and_a_peer_without_its_ledger_repeats_the_flip(tmp_path):
     ends, facts, _ = await play(tmp_path)
     assert ends == [REPORTED] * 3
@@ -176,6 +174,7 @@ async def test_a_label_is_released_once_and_a_peer_without_its_ledger_repeats_th
 
 
 @pytest.mark.parametrize("label", [0, 1])
+@on_own_clock
 async def test_peers_refuse_a_roster_that_exceeds_their_limit(tmp_path, label):
     ends, facts, collected = await play(tmp_path, policy=Policy(local_epsilon=1.0), keep=None, label=label)
     assert ends == [POLICY] * 3
@@ -185,6 +184,7 @@ async def test_peers_refuse_a_roster_that_exceeds_their_limit(tmp_path, label):
     assert not [fact for fact in facts if isinstance(fact, Asked | Answered)]
 
 
+@on_own_clock
 async def test_peers_refuse_a_manifest_with_a_minimum_of_two_and_send_no_record(tmp_path):
     ends, facts, collected = await play(tmp_path, round_terms=terms(minimum_size=2), keep=None)
     assert ends == [POLICY] * 3
@@ -198,6 +198,7 @@ async def test_peers_refuse_a_manifest_with_a_minimum_of_two_and_send_no_record(
     [((0, 1, 2), [REPORTED] * 3), ((0, 1), [NOT_ADMITTED, TOO_SMALL, TOO_SMALL])],
     ids=["everybody is enrolled", "one is not"],
 )
+@on_own_clock
 async def test_a_round_with_an_allowlist_admits_only_enrolled_peers(tmp_path, enrolled, expected):
     ends, _, collected = await play(
         tmp_path,
@@ -219,6 +220,7 @@ async def test_a_round_with_an_allowlist_admits_only_enrolled_peers(tmp_path, en
     ],
     ids=["changed after signing", "of another key", "empty"],
 )
+@on_own_clock
 async def test_a_manifest_with_another_signer_is_refused_even_if_the_learner_sends_it(tmp_path, forge):
     envelope = manifests.sign(terms().manifest(round_key=ROUND_KEY, opened=time.time()), LEARNER)
     opened = manifests.open_manifest(envelope, keys=LEARNER, learner=LEARNER.peer_id)
@@ -240,6 +242,7 @@ async def test_a_manifest_with_another_signer_is_refused_even_if_the_learner_sen
 
 
 @pytest.mark.parametrize("deployed", [True, False])
+@on_own_clock
 async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkeypatch, caplog, deployed):
     """Peers of a local run do not log this."""
     monkeypatch.setattr(host, "SILENT_SECONDS", 0.0)
@@ -257,6 +260,7 @@ async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkey
 
 
 @pytest.mark.parametrize(("off", "expected"), [(6.0, REPORTED), (-600.0, SKEW), (600.0, SKEW)])
+@on_own_clock
 async def test_a_small_clock_difference_is_accepted_and_a_large_one_fails_with_its_reason(
     tmp_path, monkeypatch, off, expected
 ):
@@ -265,6 +269,7 @@ async def test_a_small_clock_difference_is_accepted_and_a_large_one_fails_with_i
     assert ends == [expected] * 3
 
 
+@on_own_clock
 async def test_if_the_state_cannot_be_written_the_peer_fails_and_its_label_is_not_released(tmp_path, monkeypatch):
     spent = Store.__call__
 
@@ -282,6 +287,7 @@ async def test_if_the_state_cannot_be_written_the_peer_fails_and_its_label_is_no
     assert collected.reports == ()  # three of three have to hold an answer
 
 
+@on_own_clock
 async def test_the_learner_process_has_no_round_key_after_the_round(tmp_path, monkeypatch):
     """While reports arrive, exactly one object has the key."""
     drawn, alive = [], []
@@ -306,7 +312,7 @@ async def test_the_learner_process_has_no_round_key_after_the_round(tmp_path, mo
         return open_report(*arguments, **options)
 
     monkeypatch.setattr(reports, "open_report", opening)
-    gc.freeze()  # skips older objects: searching them would take longer than the round
+    gc.freeze()  # skips older objects: searching them would take seconds
     try:
         ends, _, collected = await play(tmp_path)
         after = rings()
@@ -332,6 +338,7 @@ def left_behind(party, *, over_by):
     )
 
 
+@on_own_clock
 async def test_a_restarted_peer_waits_for_its_learner_only_until_the_end_of_its_round(tmp_path):
     """Without an unfinished round, it would wait for ten minutes, longer than this test."""
     ports, gone = free_ports(3), Address(LEARNER.peer_id, "127.0.0.1", free_ports(1)[0])
@@ -349,6 +356,7 @@ async def test_a_restarted_peer_waits_for_its_learner_only_until_the_end_of_its_
 
 
 @pytest.mark.parametrize("told_to_end", [False, True])
+@on_own_clock
 async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, monkeypatch, told_to_end):
     """Otherwise another restart could publish another outcome."""
     monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.5)
@@ -389,6 +397,7 @@ async def test_one_peer_of_a_process_requests_the_round_before_the_others(fails)
     assert [type(end) for end in ended] == [TimeoutError if fails else type(None), type(None), type(None)]
 
 
+@on_own_clock
 async def test_all_report_although_one_peer_has_only_a_wrong_contact(tmp_path, monkeypatch):
     usual, wrong = parties, Address(bytes(32), "127.0.0.1", *free_ports(1))
 
@@ -401,6 +410,7 @@ async def test_all_report_although_one_peer_has_only_a_wrong_contact(tmp_path, m
     assert (await play(tmp_path))[0] == [REPORTED] * 3
 
 
+@on_own_clock
 async def test_a_learner_that_cannot_store_its_round_returns_no_result(tmp_path):
     """With a result, the command would erase the state file, and with it the key of the remaining reports."""
 

@@ -12,6 +12,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 from free_ports import free_ports
+from own_clock import on_own_clock
 
 from p2p_labeldp import events, randomness
 from p2p_labeldp.cli.app import main
@@ -76,7 +77,7 @@ async def test_client_and_server_can_use_tls(tmp_path):
     assert await answer(both, both) == b"hello"
 
 
-@pytest.mark.processes
+@on_own_clock
 async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, study_of):
     both = loaded(tmp_path)
     phases = {"deadlines": Deadlines(join=8.0, exchange=20.0, closing=26.0, report=28.0), "gossip_period": 0.3}

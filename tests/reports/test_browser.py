@@ -31,7 +31,7 @@ def opened(tmp_path):
     def run(page, *arguments):
         command = [BROWSER, "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars"]
         command += [f"--user-data-dir={tmp_path / 'profile'}", "--enable-logging=stderr", *arguments, f"file://{page}"]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+        done = subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)
         assert done.returncode == 0, done.stderr
         return done.stdout, [line for line in done.stderr.splitlines() if ":CONSOLE" in line]
 

@@ -4,18 +4,15 @@ import asyncio
 import functools
 import gc
 import json
-import selectors
-import time
 from contextlib import closing
-from datetime import UTC, datetime
 from pathlib import Path
-from unittest import mock
 
+import own_clock
 from free_ports import free_ports
+from own_clock import NOON
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example
-from p2p_labeldp.network.http import HttpClient, HttpServer
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.randomness import Secret
@@ -31,20 +28,7 @@ NAMES = ("Graz", "Turin", "Lyon", "Oslo", "Porto")
 SECRETS = {name: name.encode().ljust(32) for name in (*NAMES, "office", "learner", "relay", "outsider")}
 KEYS = {name: Keys(Secret(secret).identity()) for name, secret in SECRETS.items()}
 HOST, PHASE = "127.0.0.1", 60
-NOON = datetime(2100, 1, 1, 12, tzinfo=UTC).timestamp()
 STEP_SECONDS = 0.5
-
-
-class Clock(selectors.DefaultSelector):
-    """Moves on when no socket has anything to do. So the speed of the computer does not matter."""
-
-    now = 0.0
-
-    def select(self, timeout=None):
-        events = super().select(0 if timeout == 0 else 0.001)
-        if not events and timeout != 0:
-            self.now += STEP_SECONDS
-        return events
 
 
 def on_own_clock(test):
@@ -52,14 +36,7 @@ def on_own_clock(test):
 
     @functools.wraps(test)
     def run(*arguments, **options):
-        clock = Clock()
-        with (
-            mock.patch.multiple(time, time=lambda: NOON + clock.now, monotonic=lambda: clock.now),
-            mock.patch.dict(HttpServer.__init__.__kwdefaults__, wall_clock=time.time, monotonic=time.monotonic),
-            mock.patch.dict(HttpClient.__init__.__kwdefaults__, wall_clock=time.time),
-            asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(clock)) as runner,
-        ):
-            runner.run(asyncio.wait_for(test(*arguments, **options), 30 * PHASE))
+        own_clock.run(test(*arguments, **options), step=STEP_SECONDS, limit=30 * PHASE)
 
     return run
 

@@ -4,8 +4,8 @@ import json
 import logging
 import sys
 
-import pytest
 from network.test_peers import play
+from own_clock import on_own_clock
 
 from p2p_labeldp import events as facts
 from p2p_labeldp.cli.output import logs
@@ -29,7 +29,7 @@ def without_times(lines):
     return sorted((str(line["peer"]), json.dumps(line)) for line in timeless if line["event"] != "traffic")
 
 
-@pytest.mark.processes
+@on_own_clock
 async def test_both_labels_give_the_same_lines_up_to_times(tmp_path, capsys):
     first, second = [await lines_of_a_round(tmp_path, capsys, label) for label in (0, 1)]
     assert without_times(first) == without_times(second)

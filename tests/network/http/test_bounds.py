@@ -67,7 +67,7 @@ async def test_a_body_has_a_timeout():
 
 
 async def test_an_idle_connection_is_closed_after_its_time():
-    async with listening(read_timeout_seconds=1.0) as (server, ben):
+    async with listening(read_timeout_seconds=3.0) as (server, ben):
         reader, writer = await asyncio.open_connection(ben.host, ben.port)
         writer.write(request(ben, drop=["connection"])[0])
         assert (await next_response(reader)).status == 200

@@ -1,5 +1,6 @@
 """Whole rounds of masked counts: the same sums on every engine, crashes, limits of peers and their ledgers."""
 
+import dataclasses
 import os
 from contextlib import closing
 from dataclasses import replace
@@ -66,7 +67,7 @@ def test_processes_give_the_same_sums(masked, classes):
     late = Deadlines(join=100.0, exchange=150.0, closing=200.0, report=250.0)  # steps end when all are done
     for seed in range(int(os.environ.get("SUM_SEEDS", "1"))):
         study = masked(seed, classes, (seed + classes) % 2 == 0, deadlines=late, gossip_period=0.5)
-        played = launcher.play(study)
+        played = launcher.play(dataclasses.replace(study, simulated_clock=True))
         check_same_as_population(study, played.collected)
         assert outcomes(played) == {("reported", None)}
 

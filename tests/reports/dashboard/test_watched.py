@@ -24,7 +24,8 @@ def settings(**seconds):
     return [text for name, value in seconds.items() for text in ("--set", f"exchange.deadlines.{name}={value}")]
 
 
-STUDY = settings(join=6, exchange=4, closing=4, report=2)
+# Each phase lasts until its deadline, so that the page has time to announce it.
+STUDY = [*settings(join=8, exchange=6, closing=4, report=4), "--set=network.clock=real", "--set=exchange.quorum=0"]
 DEPLOYED = settings(join=20, exchange=8, closing=8, report=3)  # the peers start one after another
 RECORD = """
     window.spoken = [];

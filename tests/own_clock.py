@@ -1,0 +1,48 @@
+"""An event loop for parties in one process, with real sockets and files, on a clock that moves only when all wait."""
+
+import asyncio
+import functools
+import selectors
+import time
+from datetime import UTC, datetime
+from unittest import mock
+
+from p2p_labeldp.network.http import HttpClient, HttpServer
+
+NOON = datetime(2100, 1, 1, 12, tzinfo=UTC).timestamp()
+
+
+class _Clock(selectors.DefaultSelector):
+    """Moves on when no socket has anything to do. So the speed of the computer does not matter."""
+
+    def __init__(self, step):
+        super().__init__()
+        self.now, self._step = 0.0, step
+
+    def select(self, timeout=None):
+        events = super().select(0 if timeout == 0 else 0.001)
+        if not events and timeout != 0:
+            self.now += self._step
+        return events
+
+
+def run(coroutine, *, step, limit):
+    """Runs a coroutine from ``NOON``, in steps of ``step`` seconds. It fails after ``limit`` seconds of that clock."""
+    clock = _Clock(step)
+    with (
+        mock.patch.multiple(time, time=lambda: NOON + clock.now, monotonic=lambda: clock.now),
+        mock.patch.dict(HttpServer.__init__.__kwdefaults__, wall_clock=time.time, monotonic=time.monotonic),
+        mock.patch.dict(HttpClient.__init__.__kwdefaults__, wall_clock=time.time),
+        asyncio.Runner(loop_factory=lambda: asyncio.SelectorEventLoop(clock)) as runner,
+    ):
+        runner.run(asyncio.wait_for(coroutine, limit))
+
+
+def on_own_clock(test):
+    """Runs an asynchronous test whose rounds have phases of some seconds."""
+
+    @functools.wraps(test)
+    def timed(*arguments, **options):
+        run(test(*arguments, **options), step=0.05, limit=300.0)
+
+    return timed

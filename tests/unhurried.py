@@ -1,0 +1,20 @@
+"""Lets three deployed peers and their learner complete a round in real time, also on a busy computer.
+
+    python unhurried.py ARGUMENT...    runs the command p2p-labeldp with a longer exchange phase in its timetable
+
+Joining, closing and reporting end when all peers are done, so their late deadlines cost no time.
+"""
+
+import sys
+
+from p2p_labeldp.cli import main
+from p2p_labeldp.protocol import timetable
+
+EXCHANGE_SECONDS = 10.0
+COMMAND = (sys.executable, "-P", __file__)
+DEADLINES = ("--set=exchange.deadlines.join=300", "--set=exchange.deadlines.closing=60")
+SETTINGS = ("--set=exchange.quorum=3", *DEADLINES)
+
+if __name__ == "__main__":
+    timetable.LEAST_EXCHANGE_SECONDS = EXCHANGE_SECONDS
+    sys.exit(main(sys.argv[1:]))
