@@ -8,7 +8,7 @@ WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
 # The package alone, unless the environment already has the tools too.
 PACKAGE := $(or $(wildcard $(BIN)/.installed),$(BIN)/.package)
 
-.PHONY: help install versions demo docs configuration check collect test coverage test-oldest lint types soak soak-sites soak-containers clean
+.PHONY: help install versions demo docs configuration check collect test coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -54,6 +54,10 @@ lint: install  ## style, and who may import whom
 
 types: install  ## mypy, strict
 	$(BIN)/mypy
+
+types-elsewhere: install  ## mypy as on macOS and on Windows; a minute the first time
+	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
+	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32
 
 check: lint types  ## for contributors: style, types, and the quick tests of what changed since main; under two minutes
 	$(TESTING) $(BIN)/pytest -q -n 2 -m 'not processes' tests/compatibility/test_names.py $$($(BIN)/python tests/changed.py)

@@ -1,6 +1,7 @@
 """Ports for the processes of a test."""
 
 import socket
+import sys
 
 _RESERVED = []
 
@@ -9,11 +10,17 @@ def free_ports(count):
     """Returns ``count`` free ports, which stay reserved until this process ends.
 
     Each port is bound to a socket that does not listen, so the kernel never assigns it to another socket by chance. A
-    server can still bind it with SO_REUSEADDR, as the package's servers do.
+    server can still bind it with SO_REUSEADDR, as the package's servers do. Other systems than Linux would refuse
+    that, so there the ports are not reserved.
     """
     held = [socket.socket() for _ in range(count)]
     for one in held:
         one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         one.bind(("127.0.0.1", 0))
-    _RESERVED.extend(held)
-    return [one.getsockname()[1] for one in held]
+    ports = [one.getsockname()[1] for one in held]
+    for one in held:
+        if sys.platform == "linux":
+            _RESERVED.append(one)
+        else:
+            one.close()
+    return ports

@@ -27,7 +27,7 @@ jobs:
           cache-dependency-path: tests/versions.txt
       - run: .ci/run
 
-  # The commands need Linux. These systems run only the tests of the layers without processes, sockets and file locks.
+  # Many tests need Linux. These systems run those of the lower layers, and every command once.
   portable:
     strategy:
       fail-fast: false
@@ -53,3 +53,6 @@ jobs:
           cache-dependency-path: tests/versions.txt
       - run: python -m pip install --constraint tests/versions.txt --editable '.[test]'
       - run: python -m pytest -n auto @.ci/portable-tests
+      - run: python -m pytest tests/systems/tour.py
+        env:
+          PYTHONUTF8: "0"  # as users have it

@@ -76,9 +76,12 @@ def command(
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
     clock = _clock(overrides or [])
 
+    from p2p_labeldp.engines.processes import check_system
     from p2p_labeldp.studies.arguments import check_audited_rounds
 
     with refusing():
+        if engine == "processes":
+            check_system()
         check_audited_rounds(cluster_size, trials)
 
     from p2p_labeldp.engines import peer_source, population_source

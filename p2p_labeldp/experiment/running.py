@@ -17,7 +17,7 @@ from p2p_labeldp.data.user_tables import TableReading, UserTable
 from p2p_labeldp.engines.failed_rounds import missed_deadlines
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
-from p2p_labeldp.experiment import preparation, run_round, training
+from p2p_labeldp.experiment import config_checks, preparation, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import Progress, Release, Silence
 from p2p_labeldp.results import saved_model, statement
@@ -96,6 +96,7 @@ def run(
     """
     progress = Silence() if progress is None else progress
     began = time.monotonic()
+    config_checks.check_engine(engine)
     if config.policy.enrolment_key is not None:
         raise ConfigurationError(
             "given, but the peers of a local run have no enrolments; remove the key, or use the learner command",

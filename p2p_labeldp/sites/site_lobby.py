@@ -95,7 +95,7 @@ class SiteLobby:
             state.take_list((await self._learner.ask(Listed(state.sites.envelope), Listed)).sites)
         own = [f"this site      has no contact with a relay: {why}" for why in self._routes.relay_faults.values()]
         if clock := wrong_clock(status.ahead):
-            self._why = f"its clock is {clock}; set it: timedatectl set-ntp true"
+            self._why = f"its clock is {clock}; set it (Linux: timedatectl set-ntp true)"
             own.append(f"this site      {self._why}")
         else:
             self._present_at, self._call = time.monotonic(), status.call

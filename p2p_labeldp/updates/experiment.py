@@ -19,6 +19,7 @@ from p2p_labeldp.config import Config, Updates, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.split import majority, require_held_out
+from p2p_labeldp.engines.processes import check_system
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
 from p2p_labeldp.updates import guarantees, masking
@@ -106,7 +107,9 @@ class Prepared:
 
 
 def check_engine(engine: str) -> str:
-    """Returns ``engine`` if it is one of ``ENGINES``."""
+    """Returns ``engine`` if it is one of ``ENGINES``, and this system can run it."""
+    if engine == "processes":
+        check_system()
     if engine not in ENGINES:
         raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="engine")
     return engine

@@ -8,7 +8,7 @@ from p2p_labeldp.sites.endings import Exit
 _CAUSES: dict[Outcome | Reason, str] = {
     Outcome.LATE: "joining had ended",
     Outcome.UNREACHABLE: "the learner did not answer; check --learner",
-    Reason.CLOCK_SKEW: "this clock differs too much from the learner's; set it: timedatectl set-ntp true",
+    Reason.CLOCK_SKEW: "this clock differs too much from the learner's; set it (Linux: timedatectl set-ntp true)",
     Reason.CLUSTER_TOO_SMALL: "the cluster had too few members",
     Reason.CRASHED: "this peer was away for too long, or could not store its state",
     Reason.LABEL_SPENT: "the ledger has an earlier release",

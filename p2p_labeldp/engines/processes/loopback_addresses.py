@@ -12,7 +12,6 @@ import os
 import socket
 from dataclasses import dataclass
 
-from p2p_labeldp.engines.processes import check_system
 from p2p_labeldp.errors import ConfigurationError
 
 PORT = 7741
@@ -48,9 +47,8 @@ def claim(count: int) -> Block:
     """Reserves addresses for ``count`` parties.
 
     Raises:
-        ConfigurationError: There are not enough addresses, other runs use all of them, or the system is Windows.
+        ConfigurationError: There are not enough addresses, or other runs use all of them.
     """
-    check_system()
     if count > PEERS_PER_BLOCK:
         raise ConfigurationError(
             f"{count} given; one computer has addresses for at most {PEERS_PER_BLOCK}", field="data.peers"

@@ -148,7 +148,9 @@ function drawResources() {
   const learner = cells.get("round").kind === "learner";
   const over = cells.has("result");
   const rows = [];
-  if (usage) {
+  if (usage && usage.cpu_seconds === undefined) {
+    rows.push(["CPU time and memory", "unknown on this system"]);
+  } else if (usage) {
     if (!learner && !over) rows.push(["Processes", whole(usage.processes)]);
     if (usage.busy !== undefined && !over) rows.push(["Busy cores", `${usage.busy.toFixed(2)} of ${usage.cores}`]);
     rows.push(["CPU time", seconds(usage.cpu_seconds)]);

@@ -7,18 +7,25 @@ peers share most of their memory. If the kernel does not report it, there is no 
 from __future__ import annotations
 
 import os
+import sys
 from collections import defaultdict
 from contextlib import suppress
 from pathlib import Path
 
 PROC = Path("/proc")
+_TICKS_A_SECOND = 100
+if sys.platform == "linux":
+    _TICKS_A_SECOND = os.sysconf("SC_CLK_TCK")
 
 
 def look(root: int, *, proc: Path = PROC) -> dict[str, float]:
     """Returns ``processes``, ``cpu_seconds`` and ``memory_bytes`` of process ``root`` and its descendants.
 
-    CPU time includes ended children. A process that ends during the call is left out.
+    CPU time includes ended children. A process that ends during the call is left out. Without ``/proc``, as on macOS
+    and Windows, the result is empty.
     """
+    if sys.platform != "linux" or not proc.is_dir():
+        return {}
     children: dict[int, list[int]] = defaultdict(list)
     seconds: dict[int, float] = {}
     for entry in proc.iterdir():
@@ -39,7 +46,7 @@ def look(root: int, *, proc: Path = PROC) -> dict[str, float]:
 def _stat(line: str) -> tuple[int, float]:
     """Parses ``/proc/PID/stat``. Returns the parent's process id, and the CPU seconds including ended children."""
     fields = line.rpartition(")")[2].split()  # the process name can contain any characters
-    return int(fields[1]), sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+    return int(fields[1]), sum(map(int, fields[11:15])) / _TICKS_A_SECOND
 
 
 def _memory(process: Path) -> int | None:

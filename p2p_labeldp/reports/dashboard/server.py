@@ -197,7 +197,7 @@ class Dashboard:
         began = time.thread_time()
         usage = look(os.getpid())
         (spent, at), now = self._spent, time.monotonic()
-        if now - at >= LOOK_SECONDS / 2:
+        if usage and now - at >= LOOK_SECONDS / 2:
             self._spent = usage["cpu_seconds"], now
             if at:
                 usage["busy"] = max(usage["cpu_seconds"] - spent, 0.0) / (now - at)
