@@ -10,21 +10,14 @@ COMPUTING_WORKERS = 2
 
 WAITING = (
     "end_to_end/test_by_hand.py",
-    "engines/processes/test_launcher.py",
-    "network/test_peers.py",
     "end_to_end/test_kills.py",
-    "end_to_end/test_known_problems.py",
-    "network/test_faulty_answers.py",
     "reports/dashboard/test_watched.py",
     "sites/test_twenty.py",
+    "end_to_end/test_known_problems.py",
+    "engines/processes/test_launcher.py",
     "end_to_end/test_hosts.py",
-    "updates/engines/test_launcher.py",
     "engines/processes/test_timekeeper.py",
-    "end_to_end/test_capture.py",
     "cli/test_shard.py",
-    "contracts/test_host_driver.py",
-    "network/test_tls.py",
-    "cli/output/test_logs.py",
 )
 """Files that wait for 20 s or more, roughly the longest first."""
 

@@ -20,13 +20,13 @@ import runpy
 import shlex
 import subprocess
 import sys
-import time
 from dataclasses import dataclass
 from pathlib import Path
 
 import msgspec
 import preloaded
 import pytest
+import unhurried
 from free_ports import free_ports
 
 import p2p_labeldp
@@ -52,7 +52,6 @@ MINIMUM_BLOCKS = {
 listed."""
 PROGRAMS = ("p2p-labeldp", "make", "git", "pip", "docker", "kubectl", "sudo", "build-image", "python")
 WORDS = ("for", "source")
-PHASES = {"join": 12, "exchange": 5, "closing": 5, "report": 3}  # seconds, plus the time that a command takes to start
 TIMEOUT_SECONDS = 1200
 
 
@@ -303,22 +302,16 @@ def _run_terminals(code, shell, directory):
     """Starts the learner, then the peers with its address and the id of the first peer."""
     learner, *peers = [shlex.split(line) for line in code.replace("\\\n", " ").splitlines() if line.strip()]
     ports = free_ports(4)
-    command = [sys.executable, "-m", "p2p_labeldp"]
-    began = time.monotonic()
-    assert shell([*command, "keygen", "--help"], directory).returncode == 0
-    factor = 1 + time.monotonic() - began
 
     def start(words, values):
         assert words[0] == "p2p-labeldp"
-        words = [*command, *(_filled(word, values) for word in words[1:])]
+        words = [*unhurried.COMMAND, *(_filled(word, values) for word in words[1:])]
         return subprocess.Popen(
             words, cwd=directory, env=shell.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
         )
 
     addresses = {f":78{i:02}": f":{port}" for i, port in enumerate(ports)}
-    phases = {phase: f"{factor * seconds:.1f}" for phase, seconds in PHASES.items()}
-    shorter = [word for phase, s in phases.items() for word in ("--set", f"exchange.deadlines.{phase}={s}")]
-    running = [start([*learner, *shorter], addresses)]
+    running = [start([*learner, *unhurried.DEADLINES], addresses)]
     try:
         address = re.search(r"[0-9a-f]{64}@\S+:\d+", running[0].stderr.readline())[0]
         peer_id = _peer_id(directory / "0.key")

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 import pytest
-from engines.processes.test_launcher import EARLY, SIZES, held_still, processes_of
+from engines.processes.test_launcher import EARLY, SIZES, held_still, processes_of, simulated
 
 from p2p_labeldp.engines.processes import capacity, launcher
 from p2p_labeldp.engines.processes.machine_limits import MachineLimits
@@ -63,7 +63,7 @@ def test_fewer_cores_give_longer_rounds_but_not_fewer_peers():
 def test_a_real_round_needs_the_resources_that_were_estimated(study_of):
     """Memory of every process late in a round, its descriptors and threads. The number of peers that fit is too low by
     less than half, and never too high."""
-    study = study_of(seed=1, sizes=SIZES, **EARLY)
+    study = simulated(study_of(seed=1, sizes=SIZES, **EARLY))
     ready, seen = [], {}
 
     def look(fact):

@@ -1,6 +1,6 @@
 """Real processes on real sockets give the same round as the other engines, and none outlasts its launcher.
 
-The rounds are small, and their phases end when all members are done.
+The rounds are small, and their phases end when all members are done. Only a test of timeouts uses the real clock.
 """
 
 import collections
@@ -35,7 +35,6 @@ from p2p_labeldp.protocol.manifest import Deadlines
 pytestmark = pytest.mark.processes
 
 SIZES = (5, 9, 12)  # unequal, the first at the minimum
-# Phases end when all members are done: after seconds on an idle machine, and in time on a busy one.
 EARLY = {
     "deadlines": Deadlines(join=60.0, exchange=90.0, closing=110.0, report=130.0),
     "gossip_period": 0.4,
@@ -46,6 +45,10 @@ CLASSES = (2, 2, 2, 3, 10)
 AT_ONCE = 4  # simultaneous rounds, which also tests that runs can share a computer
 
 
+def simulated(study, **changes):
+    return dataclasses.replace(study, simulated_clock=True, **changes)
+
+
 @pytest.fixture(scope="module")
 def rounds(study_of):
     """Runs twenty rounds of 26 peer processes with 2, 3 or 10 classes. Maps each seed to its round and result."""
@@ -53,7 +56,7 @@ def rounds(study_of):
     def play(seed):
         terms = {"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}
         terms["classes"] = tuple(map(str, range(CLASSES[seed % len(CLASSES)])))
-        study = study_of(seed=seed, sizes=SIZES, **EARLY, **terms)
+        study = simulated(study_of(seed=seed, sizes=SIZES, **EARLY, **terms))
         return seed, (study, launcher.play(study))
 
     with ThreadPoolExecutor(AT_ONCE) as pool:
@@ -208,7 +211,7 @@ def holds(pid):
 
 def test_a_peer_process_holds_only_its_own_example(study_of):
     """Searches the memory of the running processes, including freed memory that was not overwritten."""
-    study = marked(study_of(seed=1, sizes=SIZES, **EARLY))
+    study = marked(simulated(study_of(seed=1, sizes=SIZES, **EARLY)))
     seen = {}
     joined = []
 
@@ -264,7 +267,7 @@ def test_peers_packed_into_processes_have_the_same_transcript(study_of, packed):
         if isinstance(fact, Joined) and not processes:  # the round opens when all listen
             processes.update(processes_of(os.getpid()))
 
-    played = launcher.play(dataclasses.replace(study, peers_per_process=packed), on_fact=look)
+    played = launcher.play(simulated(study, peers_per_process=packed), on_fact=look)
     assert events.transcript(played.facts) == on_arrays(study)[0]
     assert len(processes) - 2 == math.ceil(len(study) / packed)  # learner and zygote have none
 

@@ -27,7 +27,7 @@ QUICK = msgspec.structs.replace(TERMS, round_seconds=60.0, poll_seconds=0.1)
 
 def test_processes_train_the_model_of_the_other_engines():
     heard = []
-    played = launcher.play(study(terms=QUICK), on_fact=heard.append)
+    played = launcher.play(study(simulated_clock=True, terms=QUICK), on_fact=heard.append)
     assert played.model == virtual.play(study()).model
     assert [fact.outcome for fact in played.facts if isinstance(fact, Ended)] == [Outcome.REPORTED] * len(LABELS)
     assert sum(isinstance(fact, Contributed) for fact in heard) == len(LABELS) * TERMS.rounds
@@ -37,16 +37,16 @@ def test_processes_train_the_model_of_the_other_engines():
 
 
 def test_packed_peers_and_peers_without_a_seed_train_too():
-    packed = launcher.play(study(terms=QUICK, peers_per_process=5))
+    packed = launcher.play(study(simulated_clock=True, terms=QUICK, peers_per_process=5))
     assert packed.model == virtual.play(study()).model
-    own = launcher.play(study(terms=QUICK, seed=None, peers_per_process=12))
+    own = launcher.play(study(simulated_clock=True, terms=QUICK, seed=None, peers_per_process=12))
     assert own.model.complete
     assert own.model.parameters != packed.model.parameters
 
 
 def test_a_killed_peer_delays_one_round_only():
     # The first round has to be longer than the pause between two looks whether it is open: six seconds.
-    one = study(terms=msgspec.structs.replace(QUICK, round_seconds=20.0))
+    one = study(simulated_clock=True, terms=msgspec.structs.replace(QUICK, round_seconds=20.0))
     killed = []
 
     def on_fact(fact):
