@@ -76,7 +76,7 @@ class Calls:
         if exchange.mate == me and isinstance(own, Answer):
             self._answer = own
         peer.my.silent = sorted(self.draw())
-        peer.rng.shuffle(peer.my.silent)
+        peer.randomness.gossip().shuffle(peer.my.silent)  # not `peer.rng`: seeded runs keep their gossip
         probe = Probe(roster.roster.round_id, roster.digest)
         self._open = {member: exchange.ask() if member == exchange.mate else probe for member in peer.my.silent}
         self.on_alarm(now)
