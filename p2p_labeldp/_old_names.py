@@ -324,6 +324,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "model_labels": "experiment.central_release",
         "weights": "experiment.central_release",
     },
+    "engines.processes.zygote": dict.fromkeys(("BATCH", "send_batch"), "engines.processes.batches"),
     "protocol.peer.probes": {"REPEATS": "protocol.peer.timeouts"},
     "results.result": {
         "CLAIM": "results.run_directory",

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from functools import partial
+from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -56,6 +57,18 @@ async def test_a_client_keeps_connections_only_to_the_named_addresses(named, con
         admitted, admit = [], server.admit
         server.admit = lambda connection: admitted.append(connection) or admit(connection)
         async with wire.client(keep_alive=frozenset({(place.host, place.port if named else 1)})) as client:
+            for _ in range(3):
+                assert await client.post(wire.ADA, place, b"ab", timeout=30) == b"ba"
+    assert len(admitted) == connections
+
+
+@pytest.mark.parametrize(("simulated", "connections"), [(True, 1), (False, 3)])
+async def test_a_client_keeps_all_connections_only_on_the_simulated_clock(simulated, connections):
+    clock = SimpleNamespace(unix_time=lambda: float(wire.NOW)) if simulated else None
+    async with wire.listening() as (server, place):
+        admitted, admit = [], server.admit
+        server.admit = lambda connection: admitted.append(connection) or admit(connection)
+        async with wire.client(clock=clock, keep_all=True) as client:
             for _ in range(3):
                 assert await client.post(wire.ADA, place, b"ab", timeout=30) == b"ba"
     assert len(admitted) == connections

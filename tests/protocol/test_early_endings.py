@@ -13,7 +13,7 @@ from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.messages import Answer, Ask, Begin, GetManifest, Probe, RosterReply
+from p2p_labeldp.protocol.messages import Answer, Ask, Begin, GetManifest, Probe, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.probes import Calls
 from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from protocol.scenes import Scene
@@ -278,3 +278,12 @@ def test_the_learner_limits_its_pending_messages_and_still_reaches_every_member(
         assert sent.count(min(sent)) == limit
     assert set(played.ends().values()) == {REPORTED}
     assert ends_at(played) < LATEST.join
+
+
+def test_a_repeated_roster_has_the_records_only_every_second_time():
+    def not_yet(machine, message, sender, reply):
+        return Refusal("not_yet", retry=True) if isinstance(message, RosterReply) and machine.name == 0 else reply
+
+    played = Scene(make_study(seed=4, sizes=(12,), quorum=12, deadlines=LATEST), tamper=not_yet).play()
+    rosters = [one for _, _, to, one, _ in played.traffic if isinstance(one, RosterReply) and to == played.ids[0]]
+    assert [len(roster.records) for roster in rosters[:4]] == [12, 0, 12, 0]

@@ -15,6 +15,7 @@ from p2p_labeldp.engines.processes import check_system
 _PR_SET_PDEATHSIG = 1
 _LOOK_SECONDS = 1.0  # between two looks at the parent, where the kernel does not watch it
 _DESCRIPTORS = (1 << 20, 1 << 16, 24_576, 10_240)  # to ask for in turn; macOS allows at least the last
+_DESCRIPTORS_A_PEER = 12  # both ends of a few connections, and a listener
 
 
 @cache
@@ -62,3 +63,8 @@ def raise_descriptor_limit() -> int:
                 resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
                 return wanted
     return soft
+
+
+def can_keep_connections(peers: int) -> bool:
+    """Whether this process may open enough files to keep its connections with all ``peers`` of a round."""
+    return _DESCRIPTORS_A_PEER * (peers + 100) <= raise_descriptor_limit()

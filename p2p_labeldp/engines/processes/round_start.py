@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import IO, Protocol
 
-from p2p_labeldp.events import Event, Listening
+from p2p_labeldp.events import Event, Listening, Opened
 
 START_SECONDS, START_SECONDS_A_PEER = 60.0, 0.2  # then the round opens without the peers that do not listen yet
 END_SECONDS = 30.0  # for the learner to send its data
@@ -56,11 +56,16 @@ class Opening:
         self._timer = self._later(START_SECONDS + START_SECONDS_A_PEER * peers, self.open)
 
     def hear(self, fact: Event) -> None:
-        """Counts ``Listening`` events, and opens the round when every peer has sent one."""
+        """Counts ``Listening`` events, and opens the round when every peer has sent one.
+
+        Peers ask for the manifest only after ``Opened``, because a refused peer would pause before it asks again.
+        """
         if isinstance(fact, Listening):
             self._listening += 1
             if self._listening == self._peers:
                 self.open()
+        elif isinstance(fact, Opened) and self._opened is not None:
+            self._opened.close()
 
     def open(self) -> None:
         """Opens the round by sending the learner its parameters. Later calls do nothing."""
@@ -73,14 +78,12 @@ class Opening:
         data, patience = self._order(self.at - self._began)
         with suppress(OSError), self._learner:  # if the learner is gone, reading its data shows it
             self._learner.write(data)
-        if self._opened is not None:
-            self._opened.close()
         if patience is not None:
             self._timer = self._later(patience, self._give_up)
 
     def without_learner(self) -> None:
         """Called when the learner has ended. Peers that still run after ``END_SECONDS`` are stopped."""
-        self._timer.cancel()
+        self.cancel()
         self._timer = self._later(END_SECONDS, self._give_up)
 
     def cancel(self) -> None:

@@ -35,7 +35,9 @@ class Answer:
     body: bytes
 
 
-def open_session(*, local_host: str | None = None, keep_alive: bool = False) -> aiohttp.ClientSession:
+def open_session(
+    *, local_host: str | None = None, keep_alive: bool = False, idle_seconds: float = IDLE_SECONDS
+) -> aiohttp.ClientSession:
     """Creates a session that adds nothing of its own: no cookies, redirects, proxies or compression.
 
     The session has no timeout and no limit on connections: the caller enforces both.
@@ -43,11 +45,12 @@ def open_session(*, local_host: str | None = None, keep_alive: bool = False) -> 
     Args:
         local_host: Address to connect from. By default the system chooses it.
         keep_alive: Whether a connection stays open for the next request. By default it closes after the response.
+        idle_seconds: How long such a connection stays open without a request.
     """
     connector = aiohttp.TCPConnector(
         limit=0,
         force_close=not keep_alive,
-        keepalive_timeout=IDLE_SECONDS if keep_alive else None,
+        keepalive_timeout=idle_seconds if keep_alive else None,
         use_dns_cache=False,
         local_addr=None if local_host is None else (local_host, 0),
         socket_factory=None if local_host is None else _bindable_socket,

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable
 
+import msgspec
+
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.protocol import timetable
 from p2p_labeldp.protocol.address import Address
@@ -59,6 +61,7 @@ class EarlyEndings:
         self._unheard: set[Address] = set()  # members that have not replied to their first message
         self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
         self._to_retry: list[Address] = []
+        self._have_records: set[Address] = set()  # members that have just taken the records, but not yet the roster
         self._pause = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
         self._waiting: deque[Address] = deque()  # members whose next message is due
         self._pending = 0
@@ -93,7 +96,10 @@ class EarlyEndings:
                 self._send(member, now)
 
     def _send(self, member: Address, now: float) -> None:
-        message = self._to_deliver[member][0]
+        message = sent = self._to_deliver[member][0]
+        if isinstance(message, RosterReply) and member in self._have_records:
+            self._have_records.remove(member)  # left out only once, because a member that restarts needs them again
+            sent = msgspec.structs.replace(message, records=())
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
             self._pending -= 1
@@ -106,6 +112,8 @@ class EarlyEndings:
             if queue is None or queue[0] is not message:
                 return
             if reply is None or (isinstance(reply, Refusal) and reply.retry):
+                if reply == Refusal("not_yet", retry=True) and sent is message:
+                    self._have_records.add(member)
                 self._to_retry.append(member)
                 if len(self._to_retry) == 1:
                     self._machine.set_alarm(DELIVERY_ALARM, now + self._pause)
@@ -114,7 +122,7 @@ class EarlyEndings:
                 self._accepted[member] = now - self._began
             self._confirmed(member, final=reply != Done(), now=now)
 
-        self._machine.send(member, message, on_reply, now, now + SEND_SECONDS)
+        self._machine.send(member, sent, on_reply, now, now + SEND_SECONDS)
 
     def _confirmed(self, member: Address, *, final: bool, now: float) -> None:
         """Moves on to a member's next queued message. After a permanent refusal (``final``), drops all its messages."""

@@ -6,7 +6,7 @@ import threading
 import pytest
 
 from p2p_labeldp.engines.processes.round_start import END_SECONDS, START_SECONDS, START_SECONDS_A_PEER, Opening
-from p2p_labeldp.events import Joined, Listening
+from p2p_labeldp.events import Joined, Listening, Opened
 
 
 class Timer:
@@ -98,3 +98,16 @@ def test_a_closed_pipe_to_the_learner_is_ignored(opened):
     learner.write = broken
     one.open()
     assert learner.closed
+
+
+@pytest.mark.parametrize("learner_ends", [False, True])
+def test_peers_may_ask_for_the_manifest_when_the_learner_has_opened_the_round_or_ended(opened, learner_ends):
+    pipe = io.BytesIO()
+    one = Opening(peers=1, learner=Learner(), order=lambda waited: (b"", None), give_up=list, opened=pipe)
+    one.hear(Listening(peer=0))
+    assert not pipe.closed
+    if learner_ends:
+        one.without_learner()
+    else:
+        one.hear(Opened(peer="learner", id=""))
+    assert pipe.closed
