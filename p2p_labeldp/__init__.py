@@ -6,7 +6,8 @@ trains on these reports.
 
 The folders, from the bottom up; a module imports only from the lines above its own:
 
-- ``errors``: exceptions and range checks
+- ``errors``, ``user_state``, ``durable_files``: exceptions and range checks; the user's state directory; locks and
+  flushes of files
 - ``randomness``, ``events``: all random numbers; everything that a round records
 - ``config``, ``crypto``, ``data``, ``mechanisms``: configuration files; keys, signatures, encryption; examples, data
   sets and users' tables; mechanisms for labels
