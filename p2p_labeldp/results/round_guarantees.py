@@ -88,9 +88,8 @@ def of_views(
     """
     with_one: dict[RosterPlan, Guarantee] = {}
     if config.exchange.kind != PERMUTE and num_classes == 2:
-        with_one = _with_one_member(
-            {_plan(roster, 2): stated.epsilon for roster, stated in zip(rosters, clusters, strict=True)}, late_members
-        )
+        alone = {_plan(roster, 2): stated.epsilon for roster, stated in zip(rosters, clusters, strict=True)}
+        with_one = _with_one_member(tuple(alone.items()), late_members)
     by_view: dict[str, list[Guarantee]] = {}
     for roster, cluster in zip(rosters, clusters, strict=True):
         for guarantee in _views(roster, cluster, config.exchange.kind, num_classes, with_one, late_members):
@@ -148,17 +147,19 @@ def _plan(roster: CollectedRoster, num_classes: int) -> RosterPlan:
     )
 
 
-def _with_one_member(epsilons: dict[RosterPlan, float], late_members: bool) -> dict[RosterPlan, Guarantee]:
+@lru_cache(maxsize=4)
+def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], late_members: bool) -> dict[RosterPlan, Guarantee]:
     """Returns guarantees against the learner with one member, for the rosters of a table with many clusters.
 
     Only the largest epsilon of all clusters is reported. So the epsilon computed for one roster is reused for every
     roster for which it is a valid bound. The largest epsilon is exact.
 
     Args:
-        epsilons: The epsilon of each roster against the learner alone. With fewer than ``MANY``, the result is empty.
+        rosters: Each roster with its epsilon against the learner alone. With fewer than ``MANY``, the result is empty.
         late_members: See ``of_clusters``.
     """
     found: dict[RosterPlan, Guarantee] = {}
+    epsilons = dict(rosters)
     pending = [plan for plan in epsilons if plan.size <= SEARCHED_SIZE and plan.flip_probability > 0]
     if len(pending) < MANY:
         pending = []

@@ -17,7 +17,7 @@ import time
 from contextlib import suppress
 from functools import cache, partial
 
-from p2p_labeldp.network.shared_clock import BUSY, DUE, EPOCH, PEERS, SharedClock
+from p2p_labeldp.network.shared_clock import BUSY, DUE, EPOCH, PEERS, Numbers, SharedClock
 
 if sys.platform == "win32":
     raise ImportError("the engine 'processes' needs Linux or macOS")
@@ -67,7 +67,7 @@ class ProcessTable:
             file.write(numbers)
         return cls(fd)
 
-    def row(self, number: int) -> memoryview[float]:
+    def row(self, number: int) -> Numbers:
         """Returns the shared numbers of one process."""
         return self.body[number * COLUMNS : (number + 1) * COLUMNS]
 
