@@ -79,12 +79,11 @@ class Capture:
     def messages(self):
         found = []
         for connection in (one for several in self.connections.values() for one in several):
-            if connection.out.startswith(b"POST"):
-                head, body = halves(connection.out)
+            replies = halves(connection.into)
+            for head, body in halves(connection.out) if connection.out.startswith(b"POST") else ():
                 key = bytes.fromhex(re.search(rb'keyid="([0-9a-f]{64})"', head)[1].decode())
                 to = bytes.fromhex(re.search(rb"p2p-recipient: ([0-9a-f]{64})", head)[1].decode())
-                _, reply = halves(connection.into)
-                found.append(Message(peer_id(key), to, body, reply))
+                found.append(Message(peer_id(key), to, body, next(replies, (b"", b""))[1]))
         return found
 
     def answers(self):
@@ -101,10 +100,13 @@ class Capture:
 
 
 def halves(data):
-    """Splits an HTTP message into header and body. The body of an incomplete message is empty."""
-    head, _, body = data.partition(b"\r\n\r\n")
-    length = re.search(rb"(?i)content-length: (\d+)", head)
-    return head, body if length is not None and len(body) == int(length[1]) else b""
+    """Yields header and body of each HTTP message on a connection. The body of an incomplete message is empty."""
+    while data:
+        head, _, data = data.partition(b"\r\n\r\n")
+        found = re.search(rb"(?i)content-length: (\d+)", head)
+        length = len(data) + 1 if found is None else int(found[1])
+        yield head, data[:length] if length <= len(data) else b""
+        data = data[length:]
 
 
 def decoded(body):
