@@ -46,11 +46,11 @@ def main(long: bool) -> None:
         classes = {"num_classes": num_classes}
         plan, planned = timed(planning.plan_roster, size, 1.0, 0.05, **classes)
         question = (size, plan.holding_minimum, plan.flip_probability, 1.0)
-        planning._roster.cache_clear()  # a peer starts with an empty cache
+        planning._by_case.cache_clear()  # a peer starts with an empty cache
         _, fits = timed(planning.roster_fits, *question, 1 / size**2, **classes)
         row = f"{size:>9} {num_classes:>7} {plan.flip_probability:>10} {planned:>9.3f} {fits:>9.3f}"
         if long or size < 1000:
-            planning._roster.cache_clear()
+            planning._by_case.cache_clear()
             row += f" {timed(planning.roster_profile, *question, **classes)[1]:>9.3f}"
         print(row, flush=True)
 
