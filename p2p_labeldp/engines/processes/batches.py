@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import os
 import socket
+import sys
 from collections.abc import Sequence
 
 import msgspec
 
 from p2p_labeldp.engines.processes import process_table
+
+if sys.platform == "win32":
+    raise ImportError("the engine 'processes' needs Linux or macOS")
 
 PREPARATION, BATCH = b"p", b"b"  # the two messages
 
