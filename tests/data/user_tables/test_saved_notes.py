@@ -1,4 +1,4 @@
-"""What is saved about a table depends neither on the order of its rows nor on its titles and footnotes."""
+"""Saved notes on a table are the same for any order of its rows, and for any titles and footnotes."""
 
 import itertools
 import random
