@@ -11,6 +11,7 @@ from functools import lru_cache
 from typing import Any
 
 import aiohttp
+from aiohttp.abc import AbstractResolver
 from yarl import URL
 
 from p2p_labeldp.errors import RemoteProtocolError
@@ -36,7 +37,11 @@ class Answer:
 
 
 def open_session(
-    *, local_host: str | None = None, keep_alive: bool = False, idle_seconds: float = IDLE_SECONDS
+    *,
+    local_host: str | None = None,
+    keep_alive: bool = False,
+    idle_seconds: float = IDLE_SECONDS,
+    resolver: AbstractResolver | None = None,
 ) -> aiohttp.ClientSession:
     """Creates a session that adds nothing of its own: no cookies, redirects, proxies or compression.
 
@@ -46,12 +51,14 @@ def open_session(
         local_host: Address to connect from. By default the system chooses it.
         keep_alive: Whether a connection stays open for the next request. By default it closes after the response.
         idle_seconds: How long such a connection stays open without a request.
+        resolver: Looks up host names. By default each request asks the system.
     """
     connector = aiohttp.TCPConnector(
         limit=0,
         force_close=not keep_alive,
         keepalive_timeout=idle_seconds if keep_alive else None,
         use_dns_cache=False,
+        resolver=resolver,
         local_addr=None if local_host is None else (local_host, 0),
         socket_factory=None if local_host is None else _bindable_socket,
     )

@@ -1,0 +1,63 @@
+"""A client looks up each name once, and again only after a failure."""
+
+import asyncio
+import socket
+import threading
+
+import pytest
+from free_ports import free_ports
+
+from network.http.wire import ADA, clock, listening
+from p2p_labeldp.errors import PeerUnreachable
+from p2p_labeldp.network.http import HttpClient, host_names
+
+WAIT = 120.0
+
+
+@pytest.fixture
+def names(monkeypatch):
+    """A name server: returns its table, and the list of names that it was asked for."""
+    table, asked = {"ben": "127.0.0.1"}, []
+
+    def addresses(host):
+        asked.append(host)
+        if isinstance(table.get(host), threading.Event):
+            table[host].wait(WAIT)
+        if not isinstance(table.get(host), str):
+            raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+        return [(socket.AF_INET, table[host])]
+
+    monkeypatch.setattr(host_names, "_addresses", addresses)
+    monkeypatch.setattr(host_names, "LEAST_SECONDS", 0.0)
+    return table, asked
+
+
+async def test_many_requests_need_one_query(names):
+    async with listening() as (_, ben), HttpClient(wall_clock=clock) as client:
+        for _ in range(2):
+            calls = (client.post(ADA, ben._replace(host="ben"), b"ab", timeout=WAIT) for _ in range(5))
+            assert await asyncio.gather(*calls) == [b"ba"] * 5
+        await client.post(ADA, ben, b"", timeout=WAIT)
+    assert names[1] == ["ben"]
+
+
+@pytest.mark.parametrize("known", [False, True])
+async def test_a_name_is_looked_up_again_if_it_was_unknown_or_nobody_answered_there(names, known):
+    table, asked = names
+    table["ben"] = "127.0.0.1" if known else None
+    async with listening() as (_, ben), HttpClient(wall_clock=clock) as client:
+        with pytest.raises(PeerUnreachable):
+            await client.post(ADA, ben._replace(host="ben", port=free_ports(1)[0]), b"ab", timeout=WAIT)
+        table["ben"] = "127.0.0.1"
+        assert await client.post(ADA, ben._replace(host="ben"), b"ab", timeout=WAIT) == b"ba"
+    assert asked == ["ben", "ben"]
+
+
+async def test_a_name_without_an_answer_delays_no_other(names):
+    table, asked = names
+    table["ada"] = silence = threading.Event()
+    async with listening() as (_, ben), HttpClient(wall_clock=clock) as client:
+        client.look_up(["ben", "10.0.0.1", "ada", "::1", "ben"])
+        assert await client.post(ADA, ben._replace(host="ben"), b"ab", timeout=WAIT) == b"ba"
+        silence.set()
+    assert sorted(asked) == ["ada", "ben"]
