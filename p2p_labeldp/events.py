@@ -61,6 +61,7 @@ class Reason(StrEnum):
     NOT_CONFIRMED = "not_confirmed"
     NOT_SUMMED = "not_summed"
     BAD_SUM = "bad_sum"
+    NOT_CALLED = "not_called"
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, tag_field="fact", tag="Fact"):

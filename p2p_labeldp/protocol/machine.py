@@ -68,6 +68,11 @@ class StateMachine(ABC):
         return 0
 
     @property
+    def members(self) -> list[Address]:
+        """Addresses among which the state machine chooses in secret whom to call. Empty until it knows them."""
+        return []
+
+    @property
     def lacks(self) -> str | None:
         """Reason why the state machine cannot serve other peers yet, or None."""
         return None

@@ -2,6 +2,7 @@
 
     request                     reply                    between
     GetManifest                 ManifestReply            peer -> learner
+    CallBack                    Done                     peer -> learner, which then sends an empty Push
     Digest                      Offer                    peer -> peer, learner -> peer
     Push                        Done                     peer -> peer; peer -> learner, with its own record
     GetRoster                   RosterReply              peer -> learner, peer -> peer
@@ -90,6 +91,13 @@ class ManifestReply(Message, frozen=True, tag="manifest"):
 
     manifest: Envelope
     elapsed: Seconds
+
+
+class CallBack(Message, frozen=True, tag="call me"):
+    """Asks the learner for any request to this address of the sender. A deployed peer joins only after one."""
+
+    host: Host
+    port: Port
 
 
 class Place(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True):
@@ -302,6 +310,7 @@ class Refusal(Message, frozen=True, tag="no"):
 AnyMessage: TypeAlias = (
     GetManifest
     | ManifestReply
+    | CallBack
     | Digest
     | Offer
     | Push

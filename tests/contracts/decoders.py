@@ -43,6 +43,7 @@ PLACE = m.Place("127.0.0.1", 7400)
 
 MESSAGES = [
     m.GetManifest("127.0.0.1", 7400),
+    m.CallBack("127.0.0.1", 7400),
     m.ManifestReply(b"envelope", 1.5),
     m.Digest(ROUND_ID[:8], m.Topic.DIRECTORY, 3, b"123456", (b"record",), 77, PLACE, b""),
     m.Digest(ROUND_ID[:8], m.Topic.CLOSING, 0, b"", (), 5, None, bytes(8)),

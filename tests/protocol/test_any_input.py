@@ -14,6 +14,7 @@ from p2p_labeldp.protocol.learner import collector
 from p2p_labeldp.protocol.messages import (
     Answer,
     Ask,
+    CallBack,
     Contradiction,
     Digest,
     Done,
@@ -187,7 +188,8 @@ class CollectorUnderAnyInput(AnyInput):
         self.step(lambda: self.machine.receive(GetManifest("peer-1", 7000), keys(1).peer_id, self.now))
 
     def messages(self):
-        return st.one_of(SAID, st.builds(GetManifest, st.just("peer-1"), st.integers(1, 5)), self.reports())
+        places = (st.builds(kind, st.just("peer-1"), st.integers(1, 5)) for kind in (GetManifest, CallBack))
+        return st.one_of(SAID, *places, self.reports())
 
     def reports(self):
         signed = self.machine.rosters.get(0)

@@ -24,6 +24,7 @@ from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Ask,
     Begin,
+    CallBack,
     Confirmations,
     Contact,
     Contradiction,
@@ -72,7 +73,10 @@ MESSAGES = {
     Dealers: st.builds(Dealers, BLOB, BLOB),
     **{kind: st.builds(kind, BLOB) for kind in (Summands, Confirmations, Shares)},
     NoSum: st.builds(NoSum, st.sampled_from(Reason)),
-    GetManifest: st.builds(GetManifest, st.from_regex(r"\A[a-z0-9_.:-]{1,253}\Z"), st.integers(1, 65535)),
+    **{
+        kind: st.builds(kind, st.from_regex(r"\A[a-z0-9_.:-]{1,253}\Z"), st.integers(1, 65535))
+        for kind in (GetManifest, CallBack)
+    },
     ManifestReply: st.builds(ManifestReply, BLOB, st.floats(0, 1e9)),
     Digest: st.builds(
         Digest,

@@ -14,6 +14,7 @@ _CAUSES: dict[Outcome | Reason, str] = {
     Reason.LABEL_SPENT: "the ledger has an earlier release",
     Reason.NO_RECEIPT: "the learner sent no receipt; it may have the report",
     Reason.NOT_ADMITTED: "the round needs another enrolment",
+    Reason.NOT_CALLED: "no call reached this peer's address; check --listen and the firewall",
     Reason.POLICY: "the round does not fit this peer's limits",
     Reason.ROSTER_MISMATCH: "the roster does not fit the members that this peer knows; can they reach --listen?",
 }

@@ -5,7 +5,7 @@ deadline it signs one roster for each cluster. After the closing deadline it acc
 and replies with a signed receipt. A repeated report gets the same receipt.
 
     state       until             messages that it answers
-    GATHERING   join deadline     GetManifest, Push
+    GATHERING   join deadline     GetManifest, CallBack, Push
     ROSTERED    closing deadline  GetManifest, GetRoster
     ACCEPTING   report deadline   GetManifest, GetRoster, Report
     ENDED
@@ -39,6 +39,7 @@ from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
+    CallBack,
     GetManifest,
     GetRoster,
     ManifestReply,
@@ -218,6 +219,8 @@ class Collector(StateMachine):
                     self._gathering.note(Address(sender, message.host, message.port), now)
                 late = self.state is not CollectorState.GATHERING and sender not in self._cluster_of
                 reply: Message = ManifestReply(self.envelope, max(now, self._deadlines.join) if late else now)
+            case CallBack():
+                reply = self._gathering.call_back(Address(sender, message.host, message.port), now)
             case Push():
                 reply = self._gathering.take_record(message, now)
             case GetRoster():

@@ -61,6 +61,11 @@ class FirstContacts:
             self.remove(place.peer_id)
         return chosen
 
+    def heard(self, place: Address) -> bool:
+        """Adds an address from which a reply came, even if it failed often before. Returns what ``add`` returns."""
+        self._tries.pop(place, None)
+        return self.add(place)
+
     def unheard(self, place: Address) -> bool:
         """Called when there was no reply from an address. Returns whether it will be tried again."""
         if place.peer_id in self._waiting:

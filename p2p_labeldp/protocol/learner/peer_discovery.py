@@ -18,6 +18,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
+from p2p_labeldp.protocol.learner.call_backs import CallBacks
 from p2p_labeldp.protocol.learner.first_contacts import CAPACITY, FirstContacts
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.machine import StateMachine
@@ -71,6 +72,7 @@ class PeerDiscovery:
         self._keys = keys
         self._rng = rng
         self._contacts = FirstContacts(rng)
+        self._call_backs = CallBacks(machine=machine, round_id=opened.round_id, rng=rng, reached=self._on_reached)
         self._quiet: dict[int, int] = {}
         self._planned: set[int] = set()
         self._next_pull: dict[int, float] = {}
@@ -90,6 +92,17 @@ class PeerDiscovery:
             if self._saved_count < FIRST_CONTACTS_A_TICK:  # a restarted learner needs only a few to find all others
                 self._save_addresses(now)
 
+    def call_back(self, place: Address, now: float) -> Message:
+        """Promises a peer a call to its address, unless joining is over."""
+        if self._over:
+            return Refusal("late", retry=True)  # nothing to record: the peer's own outcome says it
+        self._call_backs.add(place, now)
+        return Done()
+
+    def _on_reached(self, place: Address, _now: float) -> None:
+        if not self._over and not self._records.has(place.peer_id) and self._contacts.heard(place):
+            self._expected.add(place.peer_id)
+
     def recall(self, heard: Heard) -> None:
         """Restores stored addresses after a restart."""
         for peer_id, host, port in heard.addresses:
@@ -104,6 +117,7 @@ class PeerDiscovery:
         also asks one member of each known cluster, less often if the last replies had no new records.
         """
         self._save_addresses(now)  # once per period is enough: a restarted learner can find the latest addresses again
+        self._call_backs.new_period()
         clusters = self._opened.clustering.count
         wanted = ASKED_A_CLUSTER * clusters if len(list(self._records)) < clusters else 0
         for contact in self._contacts.take(max(FIRST_CONTACTS_A_TICK, wanted)):
@@ -133,6 +147,7 @@ class PeerDiscovery:
     def end(self) -> None:
         """Stops requesting records, and ignores replies that arrive later."""
         self._over = True
+        self._call_backs.end()
         self._machine.clear_alarm("pull")
         self._unsaved = []
 

@@ -200,6 +200,12 @@ class Peer(Participant):
         """
         return cls(past=restart.read(facts), **brought)
 
+    def is_newcomer(self, now: float) -> bool:
+        """Whether ``start`` would show this peer's record for the first time, and not resume or refuse the round."""
+        resumes = self._past is not None and self._past.joined.round_id == self.opened.round_id
+        refuses = self._policy_conflict or self._not_admitted or self.spent_elsewhere()
+        return not (resumes or refuses) and now <= self.opened.manifest.newcomers_until
+
     def start(self, now: float) -> None:
         """Joins or resumes the round, ``now`` seconds after its opening.
 
@@ -293,6 +299,10 @@ class Peer(Participant):
     @property
     def records(self) -> int:
         return len(self.directory.mates)
+
+    @property
+    def members(self) -> list[Address]:
+        return [] if self.part is None else [address_of(entry) for entry in self.directory.mates]
 
     @property
     def lacks(self) -> str | None:

@@ -1,0 +1,106 @@
+"""A peer that nobody can call keeps its label, and its cluster plays without it."""
+
+import asyncio
+import time
+from contextlib import ExitStack, closing
+from unittest import mock
+
+import pytest
+from free_ports import free_ports
+from own_clock import on_own_clock
+
+from network.test_peers import LEARNER, terms
+from p2p_labeldp import randomness
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.errors import MalformedMessage
+from p2p_labeldp.events import Ended, Joined, Outcome, Reason, Rejected
+from p2p_labeldp.network.host import Host
+from p2p_labeldp.network.http import HttpClient
+from p2p_labeldp.network.learner import serve
+from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.network.peers import run_peers
+from p2p_labeldp.network.store import open_beside
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
+from p2p_labeldp.protocol.manifest import Deadlines
+
+REPORTED, NOT_CALLED = (Outcome.REPORTED, None), (Outcome.UNREACHABLE, Reason.NOT_CALLED)
+DEADLINES = Deadlines(join=9.0, exchange=13.0, closing=17.0, report=19.0)
+
+
+async def play(directory, numbers, *, hidden=(), quorum=0):
+    """Runs a round of the peers ``numbers``. Returns their outcomes and all events.
+
+    The ``hidden`` ones can call others, but nothing answers at their addresses.
+    """
+    events, announced, stopped = [], asyncio.get_running_loop().create_future(), asyncio.Event()
+    port, *ports = free_ports(1 + len(numbers))
+
+    async def given():
+        return terms(deadlines=DEADLINES, gossip_period=0.5, quorum=quorum)
+
+    options = {"host": "127.0.0.1", "port": port, "announce": announced.set_result, "stopped": stopped, "linger": 0.0}
+    serving = asyncio.create_task(serve(given, keys=LEARNER, sink=events.append, **options))
+    learner = await announced
+    coins = [randomness.Secret(bytes([i]) * 32) for i in numbers]
+    rings = [Keys(one.identity()) for one in coins]
+    everyone = [Address(ring.peer_id, "127.0.0.1", port) for ring, port in zip(rings, ports, strict=True)]
+    with ExitStack() as stack:
+        setups = []
+        for i, secret, ring, own in zip(numbers, coins, rings, everyone, strict=True):
+            setup = PeerSetup(
+                keys=ring,
+                coins=secret,
+                example=Example(features=(0.1 * i,), label=i % 2),
+                label_space=LabelSpace(classes=("no", "yes")),
+                host=own.host,
+                port=own.port,
+                learner=learner,
+                contacts=tuple(everyone),
+                sequence=int(time.time() * 1000),
+                store=stack.enter_context(closing(open_beside(directory / f"{i}.key", peer_id=ring.peer_id.hex()))),
+            )
+            setups.append(setup)
+        closed, listen = {port for i, port in zip(numbers, ports, strict=True) if i in hidden}, Host.listen
+
+        async def elsewhere(self, host, port, **options):
+            return await listen(self, host, 0 if port in closed else port, **options)
+
+        stack.enter_context(mock.patch.object(Host, "listen", elsewhere))
+        await run_peers(setups, events.append)
+    stopped.set()
+    await serving
+    ends = {event.peer: (event.outcome, event.reason) for event in events if isinstance(event, Ended)}
+    return [ends[setup.name] for setup in setups], events
+
+
+@pytest.mark.parametrize("quorum", [0, 12])
+@on_own_clock
+async def test_six_of_twelve_report_and_the_other_six_join_the_next_round(tmp_path, caplog, quorum):
+    ends, events = await play(tmp_path, range(12), hidden=range(6), quorum=quorum)
+    assert ends == [NOT_CALLED] * 6 + [REPORTED] * 6
+    assert sum(isinstance(event, Joined) for event in events) == 6
+    named = {event.about for event in events if isinstance(event, Rejected) and "127.0.0.1:" in event.about}
+    assert len(named) == 6
+    assert all(about in caplog.text for about in named)  # while they still waited
+    assert (await play(tmp_path, range(6), quorum=quorum // 2))[0] == [REPORTED] * 6
+
+
+@on_own_clock
+async def test_a_learner_that_knows_no_call_back_gets_its_reports_and_hidden_peers_cost_them_all(tmp_path, monkeypatch):
+    def unknown(*_):
+        raise MalformedMessage("the data is not a message of this protocol")  # as version 0.1.0 does
+
+    monkeypatch.setattr(PeerDiscovery, "call_back", unknown)
+    assert (await play(tmp_path, range(6)))[0] == [REPORTED] * 6
+    ends, _ = await play(tmp_path, range(6, 18), hidden=range(6, 12))  # the control
+    assert REPORTED not in ends
+
+
+@on_own_clock
+async def test_a_peer_looks_up_all_members_before_it_calls_one(tmp_path, monkeypatch):
+    looked_up = []
+    monkeypatch.setattr(HttpClient, "look_up", lambda _client, hosts: looked_up.append(len(list(hosts))))
+    assert (await play(tmp_path, range(4)))[0] == [REPORTED] * 4
+    assert looked_up == [4] * 4
