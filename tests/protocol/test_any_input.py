@@ -212,7 +212,7 @@ class CollectorUnderAnyInput(AnyInput):
     def replied(self, message, reply):
         if isinstance(reply, Receipt):
             assert isinstance(message, Report)
-        assert isinstance(reply, ManifestReply | RosterReply | Receipt | Refusal)  # and no peer record, ever
+        assert isinstance(reply, ManifestReply | RosterReply | Receipt | Refusal | Done)  # and no peer record, ever
 
     def check(self):
         state = self.machine.state
