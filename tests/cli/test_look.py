@@ -44,7 +44,7 @@ def test_the_page_keeps_texts_as_text_and_says_nothing_about_single_labels(capsy
     page = (tmp_path / "look.html").read_text()
     assert "&lt;script&gt;x&lt;/script&gt;" in page
     assert "<script" not in page
-    assert "'il'" not in page.replace("&#x27;", "'")
+    assert "'il'" not in page.replace("&#39;", "'")
     assert "outcome:il" not in page
     assert main(["look", messy, "--label", "outcome", "--page", messy]) == 2
     assert "a name that ends with .html is needed" in capsys.readouterr().err

@@ -1,13 +1,15 @@
-"""HTML fragments and number formats that all sections of the report page use."""
+"""Fills the templates of the HTML pages, and formats their numbers."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
-from html import escape
+
+import jinja2
 
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.reports.html import svg_charts
+from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
@@ -27,6 +29,26 @@ def delta(value: float) -> str:
     return f"{digits_up(value).replace('-', HYPHEN)} ({explanations.one_in(value)})"
 
 
+_TEMPLATES = jinja2.Environment(
+    loader=jinja2.PackageLoader(__package__),
+    autoescape=True,
+    undefined=jinja2.StrictUndefined,
+    trim_blocks=True,
+    lstrip_blocks=True,
+    keep_trailing_newline=True,
+)
+_TEMPLATES.filters.update(epsilon=epsilon, delta=delta, digits_up=digits_up, thousands="{:,}".format)
+
+
+def filled(template: str, **values: object) -> str:
+    """Returns the HTML of a file in ``templates/``. Every value is escaped, unless the template marks it as safe."""
+    return _TEMPLATES.get_template(template).render({"style": STYLE} | values)
+
+
+def _part(macro: str, *arguments: object) -> str:
+    return str(getattr(_TEMPLATES.get_template("parts.html").module, macro)(*arguments))
+
+
 def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | None = None) -> str:
     """Returns a figure with its caption.
 
@@ -38,27 +60,14 @@ def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | No
         caption: Text below the figure; by default the description.
     """
     svg = svg_charts.framed(drawn, key=key, title=title, description=said)
-    return f"<figure>{svg}<figcaption>{escape(said if caption is None else caption)}</figcaption></figure>"
+    return _part("figure", svg, said if caption is None else caption)
 
 
 def table(heads: Sequence[str], rows: Iterable[Sequence[str]], *, caption: str) -> str:
     """Returns an HTML table. Its first column has the names of the rows."""
-    top = "".join(f'<th scope="col">{escape(head)}</th>' for head in heads) if any(heads) else ""
-    body = "".join(
-        f'<tr><th scope="row">{escape(row[0])}</th>' + "".join(f"<td>{escape(cell)}</td>" for cell in row[1:]) + "</tr>"
-        for row in rows
-    )
-    head = f"<thead><tr>{top}</tr></thead>" if top else ""
-    return f'<div class="table"><table><caption>{escape(caption)}</caption>{head}<tbody>{body}</tbody></table></div>'
+    return _part("table", caption, heads, rows)
 
 
 def document(title: str, parts: Iterable[str], *, style: str) -> str:
     """Returns a complete HTML page. Its content security policy forbids scripts and loading other files."""
-    policy = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
-    head = (
-        '<meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">'
-        f'<meta http-equiv="Content-Security-Policy" content="{policy}"><meta name="color-scheme" content="light dark">'
-        f'<title>{escape(title)}</title><link rel="icon" href="data:,"><style>{style}</style>'
-    )
-    body = "\n".join(part for part in parts if part)
-    return f'<!DOCTYPE html>\n<html lang="en"><head>{head}</head>\n<body><main>\n{body}\n</main></body></html>\n'
+    return filled("document.html", title=title, body="\n".join(parts), style=style)

@@ -7,19 +7,10 @@ took place.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from html import escape
 
 from p2p_labeldp.reports.html import markup, run_comparison, sections
-from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results.saved_run import SavedRun
-
-_FOOTER = (
-    "<footer><p>This page has totals only. It shows no person's label, and not who received whose label.</p>"
-    "<p>Guarantees are calculated for the worst case and rounded up. The method is described by Esfandiari,"
-    " Mirrokni, Syed and Vassilvitskii, <cite>Label differential privacy via clustering</cite> (arXiv 2110.02159)."
-    " This page describes a run. It does not decide whether the protection is sufficient.</p></footer>"
-)
 
 
 def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
@@ -30,10 +21,7 @@ def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
         measured: Epsilons that the command ``measure`` saved for each run; may be empty.
     """
     title = "Label privacy report: " + ", ".join(run.name for run in runs)
-    parts = [f"<h1>{escape(title)}</h1>"]
-    if len(runs) > 1:
-        parts.append(run_comparison.comparison(runs))
+    parts = [run_comparison.comparison(runs)] if len(runs) > 1 else []
     for number, (run, bands) in enumerate(zip(runs, measured, strict=True), start=1):
         parts.append(sections.section(run, f"r{number}", bands, headed=len(runs) > 1))
-    parts.append(_FOOTER)
-    return markup.document(title, parts, style=STYLE)
+    return markup.filled("report.html", title=title, sections=parts)

@@ -41,13 +41,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         for run in runs
         if run.result.accuracy.private is not None
     ]
-    return (
-        "<section><h2>The runs side by side</h2>"
-        + markup.table(("", *(run.name for run in runs)), rows, caption="The runs side by side")
-        + (figures.accuracies(dots) if dots else "")
-        + '<p class="together">Each guarantee is for one run. If a person\'s label was used in several runs, their'
-        " epsilons add up.</p></section>"
-    )
+    return markup.filled("comparison.html", runs=runs, rows=rows, figure=figures.accuracies(dots) if dots else "")
 
 
 def _shown(accuracy: Accuracy) -> str:

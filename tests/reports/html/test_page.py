@@ -120,7 +120,7 @@ def test_the_page_begins_with_the_verdict_both_epsilons_and_one_figure():
     )
     views = [view("learner", 0.3, 1e-4), view("learner+all", 1.5), view("mates", 0.0)]
     text = beginning(kept(changed(verdict=verdict, views=views)))
-    assert "The model is useful at this epsilon:</strong> better than &#x27;&lt;a&gt;" in text
+    assert "The model is useful at this epsilon:</strong> better than &#39;&lt;a&gt;" in text
     assert "learner alone is 0.300 at delta 1.00e" in text
     assert "whatever all others do, is 1.500 at delta 0." in text
     assert text.count("<figure>") == 1
@@ -242,7 +242,7 @@ def test_a_users_table_has_its_file_name_and_notes_on_the_page():
     table = {"name": None, "csv": "/home/zaphod/people.csv", "label": "outcome"}
     text = rendered(kept(changed(notes=["'id' left out: every row has another <value>"]), data=table))
     assert "<td>people.csv, labels: outcome</td>" in text
-    assert "<li>&#x27;id&#x27; left out: every row has another &lt;value&gt;</li>" in text
+    assert "<li>&#39;id&#39; left out: every row has another &lt;value&gt;</li>" in text
     assert "zaphod" not in text
     assert ">None<" not in text
     assert "How the table was read" not in rendered(kept())
