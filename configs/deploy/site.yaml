@@ -1,10 +1,11 @@
-# One site of a study on Kubernetes, with outgoing connections only. Fits the API's schema; never tried on a cluster.
+# One site of a study on Kubernetes, with outgoing connections only.
 # Set the image and the site's name below, then:
 #
 #   kubectl create secret generic p2p-site --from-file=study.invite=heart.invite \
 #       --from-file=table.csv=patients.csv --from-literal=code=STUDY_CODE
 #   kubectl create -f site.yaml
-#   kubectl logs --follow --pod-running-timeout=10m job/p2p-site      # shows the site code
+#   kubectl wait --timeout=10m --for=jsonpath='{.status.ready}'=1 job/p2p-site
+#   kubectl logs --follow job/p2p-site      # shows the site code
 #
 # Keep the claim after the study: it has the ledgers and the receipts.
 apiVersion: v1
@@ -29,10 +30,17 @@ spec:
       restartPolicy: Never
       automountServiceAccountToken: false
       securityContext:
-        {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch  # otherwise each new pod opens the key to its group
+        seccompProfile: {type: RuntimeDefault}
       containers:
         - name: site
-          image: REGISTRY/p2p-labeldp
+          image: REGISTRY/p2p-labeldp:TAG
+          imagePullPolicy: IfNotPresent
+          resources: {requests: {memory: 512Mi, cpu: 500m}}  # a pod that requests nothing is evicted first
           args: [join, /study/study.invite, /study/table.csv, --site, NAME, --code, $(CODE), --state, /state/site]
           env: [{name: CODE, valueFrom: {secretKeyRef: {name: p2p-site, key: code}}}]
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
