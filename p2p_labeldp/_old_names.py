@@ -74,6 +74,8 @@ MODULES = {
     "datasets.small": "data.datasets.bundled",
     "datasets.split": "data.datasets.split",
     "engine_source": "engines.population_source",
+    "engines.fault_simulation.faults": "engines.faults",
+    "engines.fault_simulation.faulty_network": "engines.virtual_network",
     "experiment.deployed": "experiment.deployed_learner",
     "experiment.keeping": "experiment.running",
     "experiment.learning": "experiment.training",
@@ -149,8 +151,8 @@ MODULES = {
     "network.study_party": "engines.processes.single_party",
     "network.swarm": "engines.fault_simulation",
     "network.swarm.disk": "engines.fault_simulation.memory_store",
-    "network.swarm.faults": "engines.fault_simulation.faults",
-    "network.swarm.faulty": "engines.fault_simulation.faulty_network",
+    "network.swarm.faults": "engines.faults",
+    "network.swarm.faulty": "engines.virtual_network",
     "network.swarm.lies": "engines.fault_simulation.misbehaviour",
     "network.swarm.presets": "engines.fault_simulation.presets",
     "network.swarm.scenario": "engines.fault_simulation.scenario",
@@ -276,6 +278,8 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "engines.processes.event_pipe": {
         "PATIENT": "engines.processes.event_pipe:DELAYED",
     },
+    "engines.virtual": dict.fromkeys(("Machine", "VirtualParty"), "engines.virtual_network"),
+    "engines.virtual_network": {"FaultyNetwork": "engines.virtual_network:VirtualNetwork"},
     "learning.erm": {"majority": "data.datasets.split"},
     "network.http.connection_limit": {
         "Place": "network.http.connection_limit:HostPort",

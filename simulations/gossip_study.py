@@ -50,15 +50,13 @@ import p2p_labeldp
 from frame import Study
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
-from p2p_labeldp.engines.fault_simulation.faults import Loss
-from p2p_labeldp.engines.fault_simulation.faulty_network import FaultyNetwork
+from p2p_labeldp.engines.faults import Loss
 from p2p_labeldp.engines.interface import LocalRound, of_study
 from p2p_labeldp.engines.virtual import cast
-from p2p_labeldp.events import Event, Exchanged
+from p2p_labeldp.engines.virtual_network import VirtualNetwork
+from p2p_labeldp.events import Exchanged
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Effect
 from p2p_labeldp.protocol.manifest import Deadlines
-from p2p_labeldp.protocol.messages import AnyMessage
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 
@@ -113,25 +111,6 @@ class Run:
         return Cell(peers=self.peers, clusters=self.clusters, fanout=self.fanout, loss=self.loss, churn=self.churn)
 
 
-class Unwatched:
-    """Observer of the network that ignores all events. Peers crash only by churn."""
-
-    def dies(self, party: bytes, effect: Effect) -> None:
-        """Lets no peer crash."""
-
-    def died(self, party: bytes) -> None:
-        """Does nothing: crashes are counted elsewhere."""
-
-    def happened(self, party: bytes, event: Event) -> None:
-        """Does nothing: events are counted at the end."""
-
-    def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
-        """Does nothing."""
-
-    def replied(self, party: bytes, to: bytes, message: AnyMessage, reply: AnyMessage, now: float) -> None:
-        """Does nothing."""
-
-
 class World:
     """The peers of one run and their knowledge."""
 
@@ -140,9 +119,7 @@ class World:
         self._rng = random.Random(seed)  # noqa: S311  a seeded run is replayable
         leaving = round(cell.churn * cell.peers)
         self._cast = cast(_study(cell, cell.peers + leaving, seed))
-        self._network = FaultyNetwork(
-            rng=self._rng, faults=[Loss(probability=cell.loss)] if cell.loss else [], places={}, watcher=Unwatched()
-        )
+        self._network = VirtualNetwork(rng=self._rng, faults=[Loss(probability=cell.loss)] if cell.loss else [])
         self.alive: dict[int, Peer] = {}
         self._record_bytes: list[int] = []
         for i in range(cell.peers):
@@ -160,7 +137,7 @@ class World:
             party = replace(party, contacts=contacts)
         peer = self.alive[i] = party.peer(self._cast.opened)
         self._record_bytes += [len(entry.envelope) for entry in peer.directory.mates]
-        self._network.begin(peer, Address(ring.peer_id, spec.host, spec.port), store=lambda _: None)
+        self._network.begin(peer, Address(ring.peer_id, spec.host, spec.port))
 
     def _replace(self, leaver: int, newcomer: int) -> None:
         del self.alive[leaver]

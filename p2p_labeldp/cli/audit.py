@@ -66,7 +66,7 @@ def command(
     honest: Annotated[int | None, typer.Option(metavar="R", help="Honest members in a sum of masked_counts.")] = None,
     overrides: Annotated[
         list[str] | None,
-        typer.Option("--set", metavar="network.clock=real", help="Clock of the engine processes. Default: simulated."),
+        typer.Option("--set", metavar="KEY=VALUE", help="network.clock, conditions.message_loss or conditions.delay."),
     ] = None,
 ) -> None:
     """Runs ``p2p-labeldp audit``, which ``HELP`` describes."""
@@ -74,7 +74,7 @@ def command(
         raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="--engine")
     if engine == "population" and peers is not None:
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
-    clock = _clock(overrides or [])
+    clock, conditions = _settings(overrides or [])
 
     from p2p_labeldp.engines.processes import check_system
     from p2p_labeldp.studies.arguments import check_audited_rounds
@@ -104,6 +104,7 @@ def command(
             epsilon=epsilon,
             honest=honest,
             clock=clock,
+            conditions=conditions,
             on_rounds=population_source.unwatched if quiet else _progress(trials),
             on_round=peer_source.unwatched if quiet else playing,
         )
@@ -117,14 +118,17 @@ def command(
     answer(record, *answers.audited(record, failed=list(found.failed), threshold=found.threshold), as_json=False)
 
 
-def _clock(overrides: list[str]) -> str:
-    """Returns the clock that ``--set`` names. An audit reads no other key of a configuration."""
+def _settings(overrides: list[str]) -> tuple[str, dict[str, float]]:
+    """Returns the clock and the conditions that ``--set`` names. An audit reads no other key of a configuration."""
     from p2p_labeldp import config
 
     for override in overrides:
-        if override.partition("=")[0].strip() != "network.clock":
-            raise ConfigurationError(f"{override!r} given; an audit takes only network.clock", field="--set")
-    return config.load("breast-cancer", overrides).network.clock
+        if not override.strip().startswith(("network.clock", "conditions.")):
+            raise ConfigurationError(
+                f"{override!r} given; an audit takes only network.clock and conditions", field="--set"
+            )
+    chosen = config.load("breast-cancer", overrides)
+    return chosen.network.clock, config.written(chosen.conditions)
 
 
 def _progress(trials: int, clock: Callable[[], float] = time.monotonic) -> Callable[[int], None]:

@@ -21,14 +21,23 @@ malicious members. `binding` names the target that needs the most noise.
 With --tolerated-loss the target holds although members are missing or late. If fewer than `holding_minimum` members
 have an answer, no member reports. With more than two --classes, the plan uses a certified bound.
 
+--leaving chooses the smallest tolerated loss with which the cluster reports with probability 0.99, if each member
+leaves with probability P. Set it as mechanism.tolerated_loss, and plan for your smallest cluster.
+
 Examples:
 
 \b
     p2p-labeldp plan --cluster-size 100 --epsilon 1
     p2p-labeldp plan --cluster-size 100 --epsilon 1 --local-epsilon 3 --tolerated-loss 0.1
     p2p-labeldp plan --cluster-size 100 --epsilon 1 --classes 10
+    p2p-labeldp plan --cluster-size 100 --epsilon 1 --leaving 0.05
     p2p-labeldp plan --flip 0.1 --epsilon 0.5
 """
+_USUAL_LOSS = 0.25
+_LARGE_LOSS = (
+    f"note: with a tolerated loss above {_USUAL_LOSS}, a peer reports its own label noticeably more often than the"
+    " guarantee assumes. That delta covers this is checked in examples, not proved; see docs/conditions.md"
+)
 
 
 def command(
@@ -49,11 +58,16 @@ def command(
     ] = None,
     classes: Annotated[int, typer.Option(metavar="K", help="Number of classes.")] = 2,
     as_json: Json = False,
+    leaving: Annotated[
+        float | None, typer.Option(metavar="P", help="Share of members that leave; sets the tolerated loss.")
+    ] = None,
 ) -> None:
     """Runs ``p2p-labeldp plan``, which ``HELP`` describes."""
     if (cluster_size is None) == (flip is None):
         raise ConfigurationError("give either --cluster-size or --flip")
-    with refusing():
+    if leaving is not None and (flip is not None or tolerated_loss is not None):
+        raise ConfigurationError("excludes --flip and --tolerated-loss; leave them out", field="--leaving")
+    with refusing(leaving="--leaving"):
         if flip is not None:
             if local_epsilon is not None or colluders or tolerated_loss is not None or classes != 2:
                 raise ConfigurationError(
@@ -62,7 +76,15 @@ def command(
             record, at = _size(check_flip(flip), epsilon, delta)
         else:
             assert cluster_size is not None
+            if leaving is not None:
+                from p2p_labeldp.accounting.leaving import tolerated_loss_for
+
+                tolerated_loss = tolerated_loss_for(check_size(cluster_size), leaving)
             record, at = _flip(cluster_size, epsilon, local_epsilon, colluders, delta, tolerated_loss, classes)
+            if leaving is not None:
+                record = {"tolerated_loss": tolerated_loss, **record}
+            if (tolerated_loss or 0) > _USUAL_LOSS:
+                typer.echo(_LARGE_LOSS, err=True)
     if as_json:
         answer(record, as_json=True)
         return

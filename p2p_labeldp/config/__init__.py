@@ -18,6 +18,7 @@ from p2p_labeldp.config.fields import Section
 from p2p_labeldp.config.reading import canonical_json, config_hash, from_mapping, known, load, locate, written
 from p2p_labeldp.config.sections import (
     Clusters,
+    Conditions,
     Config,
     Data,
     Exchange,
@@ -37,6 +38,7 @@ from p2p_labeldp.config.updates import Updates
 
 __all__ = [
     "Clusters",
+    "Conditions",
     "Config",
     "Data",
     "Exchange",

@@ -2,8 +2,9 @@
 
 population.py       with NumPy arrays, without messages
 virtual.py          with the state machines on an in-memory network
+virtual_network.py  that network; faults.py has the faults that it can inject
 processes/          with a process for each peer
-fault_simulation/   on an in-memory network with injected faults, to check the protocol
+fault_simulation/   on the same network with injected faults, to check the protocol
 
 ``population_source`` and ``peer_source`` run the many rounds that an audit needs.
 """

@@ -25,6 +25,12 @@ COMMITS_A_SECOND = 40  # peers that check their roster (15 ms of CPU time) and r
 CLOSINGS_A_SECOND = 25  # peers that finish about six exchanges (15 ms of CPU time); half of the time stays free
 REPORTS_A_SECOND = 150
 PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3 ms of CPU time); half stays free
+_LOSSY_SECONDS = (
+    60.0,
+    30.0,
+    20.0,
+    20.0,
+)  # shortest phases if messages are lost or delayed, so that calls have many tries
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,7 +66,13 @@ class Pace:
 
 
 def phases(
-    *, peers: int, engine: str, clusters: int = 1, gossip_period: float | None = None, cores: float | None = None
+    *,
+    peers: int,
+    engine: str,
+    clusters: int = 1,
+    gossip_period: float | None = None,
+    cores: float | None = None,
+    lossy: bool = False,
 ) -> Pace:
     """Returns the default gossip period and phase lengths for a number of peers.
 
@@ -70,6 +82,7 @@ def phases(
         clusters: Number of clusters.
         gossip_period: Configured gossip period in seconds. The length of the join phase depends on it.
         cores: Number of cores. Default: those of this computer.
+        lossy: Whether messages can be lost or delayed.
     """
     if gossip_period is not None:
         period = gossip_period
@@ -78,12 +91,14 @@ def phases(
     else:
         period = max(LEAST_PERIOD_SECONDS, peers / (TICKS_A_CORE * (cores or os.cpu_count() or 1)))
     processes = peers if engine == "processes" else 0  # with the virtual clock, work takes no time
+    join, exchange, closing, report = _LOSSY_SECONDS if lossy else (0.0,) * 4
+    periods = JOIN_PERIODS + max(0, clusters - FEW_CLUSTERS) / CLUSTERS_A_PERIOD
     return Pace(
         gossip_period=period,
-        join=JOIN_SECONDS + (JOIN_PERIODS + max(0, clusters - FEW_CLUSTERS) / CLUSTERS_A_PERIOD) * period,
-        exchange=5.0 + processes / COMMITS_A_SECOND,
-        closing=4.0 + processes / CLOSINGS_A_SECOND,
-        report=4.0 + processes / REPORTS_A_SECOND,
+        join=max(join, JOIN_SECONDS + periods * period),
+        exchange=max(exchange, 5.0 + processes / COMMITS_A_SECOND),
+        closing=max(closing, 4.0 + processes / CLOSINGS_A_SECOND),
+        report=max(report, 4.0 + processes / REPORTS_A_SECOND),
     )
 
 
@@ -92,7 +107,13 @@ def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs:
     the engine ``processes``, the defaults are extended by the time to compute ``pairs`` pairwise masks."""
     masking = pairs / PAIRS_A_SECOND if engine == "processes" else 0.0
     given = config.exchange.deadlines
-    default = phases(peers=peers, engine=engine, clusters=clusters, gossip_period=config.network.gossip_period)
+    default = phases(
+        peers=peers,
+        engine=engine,
+        clusters=clusters,
+        gossip_period=config.network.gossip_period,
+        lossy=config.conditions.affect_messages,
+    )
     return Pace(
         gossip_period=default.gossip_period,
         join=default.join + masking if given.join is None else given.join,

@@ -2,29 +2,25 @@
 
 The clock is virtual and jumps from event to event. The same seed gives the same events in the same order. Messages are
 passed as objects, not as bytes. The keys neither encrypt nor sign, which saves most of the time; only in-memory
-networks may create them.
+networks may create them. ``LocalRound.conditions`` adds message loss, delay and peers that leave.
 """
 
 from __future__ import annotations
 
 import gc
 import hashlib
-import heapq
-import itertools
-import math
 import random
-import struct
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Protocol
 
 import msgspec
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
+from p2p_labeldp.engines.faults import AnyFault, Latency, Loss
 from p2p_labeldp.engines.interface import (
     EngineResult,
     LocalRound,
@@ -34,34 +30,21 @@ from p2p_labeldp.engines.interface import (
     of_study,
     peer_specs,
 )
+from p2p_labeldp.engines.virtual_network import DEFAULT_LATENCY, MAX_LATENCY, Killed, VirtualNetwork
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
-from p2p_labeldp.events import Event
+from p2p_labeldp.events import Ended, Event, Flipped, Outcome, Reason
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.effects import Effect, Persist, Send
-from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
-from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, AnyMessage, GetManifest, ManifestReply, Message
+from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, GetManifest, ManifestReply, Message
 from p2p_labeldp.protocol.round_outcome import collected
-from p2p_labeldp.protocol.stored_events import encode, exported
+from p2p_labeldp.protocol.stored_events import CommittedTo, Summed
 from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import Stream
 
-DEFAULT_LATENCY = (0.001, 0.02)  # seconds one way, uniform
-_time = struct.Struct(">d").pack
-
-
-class VirtualParty(Protocol):
-    """A party on the in-memory network: a ``StateMachine``, or a wrapper that changes or drops its messages."""
-
-    def start(self, now: float) -> None: ...
-    def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message | None: ...  # None: no reply is sent
-    def answered(self, send_id: int, reply: AnyMessage, now: float) -> None: ...
-    def failed(self, send_id: int, reason: str, now: float) -> None: ...
-    def wake(self, now: float) -> None: ...
-    def wake_at(self) -> float | None: ...
-    def close(self, now: float) -> None: ...
-    def effects(self) -> list[Effect]: ...
+JOIN_SPREAD_SECONDS = 1.0  # all peers start within this time
+_MANIFEST_AGAIN_SECONDS = 5.0  # of silence, after which a peer repeats its request for the manifest
+_MESSAGES, _LEARNER, _LEAVING = 0, 1, 20  # separate random streams
 
 
 class _TransparentKeys:
@@ -99,158 +82,6 @@ class _TransparentKeys:
 def transparent_keys(secret: bytes) -> KeyRing:
     """Returns keys for the in-memory network. They give no security."""
     return _TransparentKeys(secret)
-
-
-class Killed(Exception):
-    """Simulates ``kill -9`` of a peer or learner. Its ``store`` callback raises this while it stores an event."""
-
-
-@dataclass(slots=True, eq=False)
-class _Node:
-    machine: VirtualParty
-    peer_id: bytes
-    store: Callable[[Event], None] | None
-    next_wake: float = math.inf  # when its next timer fires
-
-
-class VirtualNetwork:
-    """In-memory network with a virtual clock and a heap of future events.
-
-    Args:
-        rng: Source of the latencies.
-        latency: Minimum and maximum seconds that a message takes in one direction.
-    """
-
-    def __init__(self, *, rng: random.Random, latency: tuple[float, float] = DEFAULT_LATENCY) -> None:
-        self.now = 0.0
-        self.facts: list[Event] = []
-        self.messages = 0
-        self._rng = rng
-        self._least, self._spread = latency[0], latency[1] - latency[0]
-        self._nodes: dict[bytes, _Node] = {}
-        self._heap: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
-        self._count = itertools.count()  # events of the same time happen in the order of their scheduling
-        self._trace = hashlib.sha256()
-
-    def at(self, when: float, action: Callable[..., None], *given: Any) -> None:
-        """Calls ``action(*given)`` at the virtual time ``when``."""
-        heapq.heappush(self._heap, (when, next(self._count), action, given))
-
-    def add(self, machine: VirtualParty, address: Address, *, store: Callable[[Event], None] | None = None) -> None:
-        """Adds a state machine and starts it now.
-
-        Args:
-            machine: The state machine.
-            address: Its address.
-            store: Gets each event that it persists. By raising ``Killed``, the store crashes it before its next effect.
-        """
-        self._nodes[address.peer_id] = node = _Node(machine, address.peer_id, store)
-        machine.start(self.now)
-        self._apply_effects(node)
-
-    def remove(self, peer_id: bytes) -> None:
-        """Removes a state machine, as after a crash. Messages on their way to it are lost."""
-        del self._nodes[peer_id]
-
-    def request(self, to: bytes, message: AnyMessage, sender: bytes) -> Message | None:
-        """Delivers a request of a peer that is not yet on the network, and returns the reply, without latency."""
-        node = self._nodes[to]
-        reply = node.machine.receive(message, sender, self.now)
-        self.messages += 2
-        return reply if self._apply_effects(node) else None
-
-    def run(self, until: float) -> None:
-        """Handles all events up to the virtual time ``until``."""
-        heap = self._heap
-        while heap and heap[0][0] <= until:
-            self.now, _, action, given = heapq.heappop(heap)
-            action(*given)
-
-    @property
-    def trace_hash(self) -> str:
-        """Digest of all deliveries and events so far, in order. It does not depend on ciphertexts."""
-        return self._trace.hexdigest()
-
-    def _trace_delivery(self, to: bytes, message: Message) -> None:
-        self._trace.update(_time(self.now) + to + type(message).__name__.encode())
-
-    def _record_event(self, event: Event) -> None:
-        public = exported(event)
-        if public is not None:
-            self._trace.update(encode(public))
-            self.facts.append(public)
-
-    def _apply_effects(self, node: _Node) -> bool:
-        """Carries out the effects of a state machine in order and sets its next timer. False if it crashed."""
-        machine = node.machine
-        for effect in machine.effects():
-            if isinstance(effect, Send):
-                self._deliver(node, effect)
-            else:
-                if node.store is not None and isinstance(effect, Persist):
-                    try:
-                        node.store(effect.fact)
-                    except Killed:
-                        self.remove(node.peer_id)
-                        return False
-                self._record_event(effect.fact)
-        due = machine.wake_at()
-        if due is not None and due < node.next_wake:
-            node.next_wake = due
-            self.at(max(due, self.now), self._wake, node, due)
-        return True
-
-    def _wake(self, node: _Node, due: float) -> None:
-        if node.next_wake != due or self._nodes.get(node.peer_id) is not node:
-            return  # replaced by an earlier timer, or the state machine was removed
-        node.next_wake = math.inf
-        node.machine.wake(self.now)
-        self._apply_effects(node)
-
-    def _delay(self) -> float:
-        return self._least + self._spread * self._rng.random()
-
-    def _deliver(self, node: _Node, send: Send) -> None:
-        """Delivers a request and its reply. The sender gets the reply or a failure, at the latest after its timeout."""
-        self.messages += 1
-        arrival, expiry = self.now + self._delay(), self.now + send.timeout
-        self.at(arrival, self._reach, node, send, expiry)
-        if arrival >= expiry:
-            self.at(expiry, self._fail, node, send.send_id, "timeout")
-
-    def _reach(self, node: _Node, send: Send, expiry: float) -> None:
-        given_up = self.now >= expiry
-        back = self.now + self._delay()
-        to, send_id = send.to.peer_id, send.send_id
-        target, reply = self._nodes.get(to), None
-        if target is not None:
-            self._trace_delivery(to, send.message)
-            reply = target.machine.receive(send.message, node.peer_id, self.now)  # type: ignore[arg-type]  # machines send known ones
-            if not self._apply_effects(target):
-                target = None
-            elif reply is not None:
-                self.messages += 1
-        if given_up:
-            return
-        if back >= expiry or (target is not None and reply is None):
-            self.at(expiry, self._fail, node, send_id, "timeout")
-        elif target is None:
-            self.at(back, self._fail, node, send_id, "unreachable")
-        else:
-            self.at(back, self._answer, node, send_id, reply)
-
-    def _answer(self, node: _Node, send_id: int, reply: Message) -> None:
-        if self._nodes.get(node.peer_id) is node:
-            node.machine.answered(send_id, reply, self.now)  # type: ignore[arg-type]  # one of AnyMessage
-            self._apply_effects(node)
-
-    def _fail(self, node: _Node, send_id: int, reason: str) -> None:
-        if self._nodes.get(node.peer_id) is node:
-            node.machine.failed(send_id, reason, self.now)
-            self._apply_effects(node)
-
-
-JOIN_SPREAD_SECONDS = 1.0  # all peers start within this time
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -329,40 +160,85 @@ def _without_garbage_collection() -> Iterator[None]:
 
 
 def play(study: LocalRound, *, latency: tuple[float, float] = DEFAULT_LATENCY) -> EngineResult:
-    """Runs one round on an in-memory network without faults."""
-    rng = random.Random(randomness.study_word(study.seed, Stream.FAULTS, 0))  # noqa: S311  latencies are no secret
-    network = VirtualNetwork(rng=rng, latency=latency)
-    parties = cast(study)
-    collector = collector_for(parties.opened)(
-        envelope=parties.envelope,
-        opened=parties.opened,
-        keys=parties.learner_keys,
-        round_keys=parties.round_keys,
-        rng=random.Random(randomness.study_word(study.seed, Stream.FAULTS, 1)),  # noqa: S311  which peers to ask for records is no secret
-    )
-    network.add(collector, parties.learner)
-    for spec, ring in zip(parties.specs, parties.rings, strict=True):
-        network.at(joins_at(study.seed, spec.ordinal), partial(_join, network, collector, spec, ring))
-    end = study.terms.deadlines.report + GRACE_SECONDS
+    """Runs one round on an in-memory network, under the round's conditions."""
     with _without_garbage_collection():
-        network.run(until=end + 1.0)
-    d = study.terms.deadlines
-    return EngineResult(
-        facts=network.facts,
-        collected=collected(collector),
-        messages=network.messages,
-        seconds={
-            "join": d.join,
-            "exchange": d.exchange - d.join,
-            "closing": d.closing - d.exchange,
-            "report": d.report - d.closing,
-        },
-    )
+        return _Round(study, latency).play()
 
 
-def _join(network: VirtualNetwork, collector: Collector, spec: PeerSpec, keys: KeyRing) -> None:
-    reply = network.request(collector.opened.learner, GetManifest(spec.host, spec.port), keys.peer_id)
-    assert isinstance(reply, ManifestReply)
-    assert reply.manifest == collector.envelope  # verified once for all peers, because these keys have no secrets
-    party = of_study(spec, keys)
-    network.add(party.peer(collector.opened), Address(keys.peer_id, spec.host, spec.port))
+class _Round:
+    """Starts the parties of a round, and stops the peers that leave."""
+
+    def __init__(self, study: LocalRound, latency: tuple[float, float]) -> None:
+        self._study, self._cast = study, cast(study)
+        conditions, rng = study.conditions, self._generator(_LEAVING)
+        faults: list[AnyFault] = [Loss(probability=conditions.message_loss)] if conditions.message_loss else []
+        if conditions.delay:
+            faults.append(Latency(law="exponential", seconds=conditions.delay))
+        self._network = VirtualNetwork(rng=self._generator(_MESSAGES), latency=latency, faults=faults)
+        self._leaving = {peer for peer in range(len(study)) if rng.random() < conditions.leaving}
+        self._without_manifest = set(range(len(study)))
+        self._spent: set[int] = set()
+
+    def _generator(self, purpose: int) -> random.Random:
+        return random.Random(randomness.study_word(self._study.seed, Stream.FAULTS, purpose))  # noqa: S311  no secret
+
+    def play(self) -> EngineResult:
+        parties, network, ends = self._cast, self._network, self._study.terms.deadlines
+        collector = collector_for(parties.opened)(
+            envelope=parties.envelope,
+            opened=parties.opened,
+            keys=parties.learner_keys,
+            round_keys=parties.round_keys,
+            rng=self._generator(_LEARNER),
+        )
+        network.begin(collector, parties.learner)
+        for peer in range(len(self._study)):
+            network.at(joins_at(self._study.seed, peer), self._request_manifest, peer)
+        network.run(until=ends.report + GRACE_SECONDS + 1.0 + MAX_LATENCY)  # a late manifest sets a clock back
+        for peer in sorted(self._without_manifest):
+            network.facts.append(Ended(peer=peer, at=network.now, outcome=Outcome.UNREACHABLE))
+        return EngineResult(
+            facts=network.facts,
+            collected=collected(collector),
+            messages=network.messages,
+            seconds={
+                "join": ends.join,
+                "exchange": ends.exchange - ends.join,
+                "closing": ends.closing - ends.exchange,
+                "report": ends.report - ends.closing,
+            },
+            spent=frozenset(self._spent),
+        )
+
+    def _request_manifest(self, peer: int) -> None:
+        """Does what ``network.host.fetch_manifest`` does. Without loss and delay, the request takes no time."""
+        network, spec = self._network, self._cast.specs[peer]
+        learner, sender = self._cast.learner.peer_id, self._cast.rings[peer].peer_id
+        request = GetManifest(spec.host, spec.port)
+        if not self._study.conditions.affect_messages:
+            self._start(peer, network.request(learner, request, sender))
+        elif peer in self._without_manifest and network.now < self._study.terms.deadlines.report:
+            network.call(sender, learner, request, partial(self._start, peer))
+            network.at(network.now + _MANIFEST_AGAIN_SECONDS, self._request_manifest, peer)
+
+    def _start(self, peer: int, reply: Message | str | None) -> None:
+        if not isinstance(reply, ManifestReply) or peer not in self._without_manifest:
+            return
+        assert reply.manifest == self._cast.envelope  # verified once for all peers, because these keys have no secrets
+        self._without_manifest.remove(peer)
+        spec, keys = self._cast.specs[peer], self._cast.rings[peer]
+        self._network.begin(
+            of_study(spec, keys).peer(self._cast.opened),
+            Address(keys.peer_id, spec.host, spec.port),
+            store=partial(self._store, peer),
+            skew=reply.elapsed - self._network.now,
+        )
+
+    def _store(self, peer: int, event: Event) -> None:
+        """Notes that a label is spent. Stops a leaving peer when it has accepted its roster."""
+        if isinstance(event, Flipped | Summed):
+            self._spent.add(peer)
+        elif peer in self._leaving and isinstance(event, CommittedTo):
+            now = self._network.now
+            self._network.facts.append(Ended(peer=peer, at=now, outcome=Outcome.FAILED, reason=Reason.CRASHED))
+            raise Killed

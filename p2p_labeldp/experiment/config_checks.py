@@ -34,6 +34,8 @@ def known_engine(engine: str) -> str:
 
 def supported(config: Config, engine: str) -> None:
     kind = config.mechanism.kind
+    if engine != "virtual":
+        config.conditions.refuse()
     if kind not in central_mechanisms.RUN_BY_PEERS and engine != "population":
         raise ConfigurationError(
             f"{kind!r} given; peers run only 'resampling' and 'masked_counts'; for other kinds add --engine population",

@@ -21,7 +21,7 @@ from p2p_labeldp.engines import population, virtual
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
-from p2p_labeldp.experiment import central_release
+from p2p_labeldp.experiment import central_release, conditions
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
@@ -29,7 +29,7 @@ from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.results import round_guarantees
-from p2p_labeldp.results.result import Noisy, count_outcomes
+from p2p_labeldp.results.result import ConditionsResult, Noisy, count_outcomes
 from p2p_labeldp.results.statement import Basis, Engine
 
 
@@ -72,6 +72,7 @@ class RoundResult:
     keys: Keys | None = None
     """The learner's keys; None on engines without secret keys."""
     counted: Sequence[Counted] = ()
+    conditions: ConditionsResult | None = None
 
 
 def play(prepared: Prepared, progress: Progress) -> RoundResult:
@@ -93,6 +94,7 @@ def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
         evidence=played.collected.evidence,
         keys=Keys(played.collected.identity) if played.collected.identity else None,
         counted=played.collected.counted,
+        conditions=conditions.effects(prepared, played),
     )
 
 

@@ -55,6 +55,7 @@ class Run:
         yardsticks: Computes the non-private and the majority-class accuracy; None without true labels or held-out rows.
         reading: How the columns of a user's table were read; None for other data.
         missed: If no peer reported, the number of peers that missed a deadline or crashed. The round has then failed.
+            Under simulated conditions that is a result, and the number is 0.
     """
 
     result: Result
@@ -135,6 +136,7 @@ def run(
         reports=played.noisy.reports() if config.output.reports else None,
         notes=list(prepared.notes),
         clock=config.network.clock if engine == "processes" else None,
+        conditions=played.conditions,
         verdict=training.judged(
             prepared, model, played.noisy, {one.id: one.flip_probability or 0.0 for one in guarantees["clusters"]}
         ),
@@ -149,7 +151,9 @@ def run(
         model=model,
         yardsticks=partial(training.yardsticks, prepared) if accuracy.held_out else None,
         reading=prepared.reading,
-        missed=0 if engine == "population" else missed_deadlines(played.facts, too_small=too_small),
+        missed=0
+        if engine == "population" or played.conditions
+        else missed_deadlines(played.facts, too_small=too_small),
     )
 
 

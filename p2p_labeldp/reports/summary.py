@@ -24,6 +24,7 @@ _METHODS = {
 }
 """Plain name of a stored method that contains the key. The first match counts; every other method is a bound."""
 _BOUND = "upper bound"
+_MOST_LISTED = 15  # lost clusters in a line
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -97,6 +98,29 @@ def privacy(result: Result) -> list[str]:
     if local is None or math.isinf(local.epsilon):
         return [alone, "There is no local epsilon: with the help of others, the learner can learn the labels."]
     return [alone, f"{the} local epsilon, which holds whatever all others do, {verb} {_at_delta(local)}."]
+
+
+def conditions(result: Result) -> list[str]:
+    """States what message loss, delay and leaving peers did to the round; empty if none were simulated."""
+    found = result.conditions
+    if found is None:
+        return []
+    why = ", ".join(f"{count:,} {reason}" for reason, count in found.spent_without_report.items())
+    lines = [
+        f"conditions: message loss {found.message_loss:g}, delay {found.delay:g} s, leaving {found.leaving:g};"
+        f" {found.left:,} left, and the learner has {found.reports:,} reports of {result.peers:,}",
+        f"labels spent without a report: {sum(found.spent_without_report.values()):,}" + (why and f" ({why})"),
+    ]
+    if lost := found.lost_clusters:
+        listed = ", ".join(map(str, lost[:_MOST_LISTED])) + f" and {len(lost) - _MOST_LISTED:,} more" * (
+            len(lost) > _MOST_LISTED
+        )
+        remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} would have saved them"
+        if found.tolerated_loss_needed is None:
+            other = "longer exchange.deadlines" if found.message_loss or found.delay else "larger clusters"
+            remedy = f"no tolerated loss would have saved them all; try {other}"
+        lines.append(f"lost clusters: {listed}; {remedy}")
+    return lines
 
 
 def _at_delta(view: ViewResult) -> str:

@@ -85,6 +85,24 @@ class ReportedLabel(msgspec.Struct, frozen=True, kw_only=True):
     label: int
 
 
+class ConditionsResult(msgspec.Struct, frozen=True, kw_only=True):
+    """The three settings of ``[conditions]``, and their effects. No number depends on a label."""
+
+    message_loss: float
+    delay: float
+    leaving: float
+    left: int
+    """Number of peers that left."""
+    reports: int
+    """Number of reports that the learner has."""
+    spent_without_report: dict[str, int]
+    """Number of peers that spent their label although the learner has no report of them, by reason."""
+    lost_clusters: list[int]
+    """Ids of the clusters without any report."""
+    tolerated_loss_needed: float | None
+    """Smallest tolerated loss, in hundredths, that would have saved all lost clusters; null if there is none."""
+
+
 class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Summary of one run, as saved in ``result.json``."""
 
@@ -128,6 +146,8 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     clock: str | None = None
     """``simulated`` or ``real`` for a local run on the engine ``processes``; otherwise left out. Events have the times
     of this clock, but ``seconds`` is real time."""
+    conditions: ConditionsResult | None = None
+    """Simulated message loss, delay and leaving peers, with their effects; left out if there were none."""
 
     @property
     def study(self) -> bool:

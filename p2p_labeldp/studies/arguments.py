@@ -6,10 +6,11 @@ import functools
 import inspect
 import re
 import reprlib
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from numbers import Integral, Real
 from typing import ParamSpec, TypeVar
 
+from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
 
 P = ParamSpec("P")
@@ -51,6 +52,16 @@ def check_audited_rounds(cluster_size: int, trials: int) -> None:
     ):
         if not least <= value <= most:
             raise ConfigurationError(f"{value} given; it must be from {least} to {most}", field=name)
+
+
+def conditions_of(given: Mapping[str, float]) -> config.Conditions:
+    """Checks the argument ``conditions`` like the section of a configuration."""
+    if not isinstance(given, Mapping):
+        raise ConfigurationError(f"{reprlib.repr(given)} given; use {{'message_loss': 0.1}}, say", field="conditions")
+    for name, value in given.items():
+        _check_number(f"conditions.{name}", value, "float")
+    section = {str(name): float(value) for name, value in given.items()}
+    return config.from_mapping({"data": {"name": "iris"}, "conditions": section}).conditions
 
 
 def in_python(text: str) -> str:

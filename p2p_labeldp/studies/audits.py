@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -24,7 +24,7 @@ from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.randomness import ShareWords
 from p2p_labeldp.reports.rounding import digits_up, places_down
-from p2p_labeldp.studies.arguments import check_audited_rounds, own_errors
+from p2p_labeldp.studies.arguments import check_audited_rounds, conditions_of, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
 from p2p_labeldp.studies.measuring import own_mechanism
 
@@ -87,6 +87,7 @@ def audit(
     epsilon: float | None = None,
     honest: int | None = None,
     clock: str = "simulated",
+    conditions: Mapping[str, float] | None = None,
 ) -> Audited:
     """Runs many rounds of one cluster, bounds epsilon from below, and tests the distribution of the reports.
 
@@ -107,6 +108,7 @@ def audit(
         honest: For ``masked_counts``, the number of honest members whose noise is in the sum. Default: the smallest
             number for which the guarantee holds.
         clock: ``simulated`` or ``real``, for the engine ``processes``.
+        conditions: ``message_loss`` and ``delay`` on the virtual engine, as in a configuration.
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
@@ -114,6 +116,11 @@ def audit(
     check_audited_rounds(cluster_size, trials)
     check_engine(engine)
     randomness.check_seed(seed)
+    simulated = conditions_of(conditions or {})
+    if engine != "virtual":
+        simulated.refuse()
+    if simulated.leaving:
+        raise ConfigurationError("given, but an audit needs whole clusters; remove the key", field="conditions.leaving")
     at: dict[str, Any] = {"delta": delta, "confidence": confidence}
     if mechanism == "masked_counts":
         if engine != "population" or flip_probability is not None:
@@ -157,6 +164,7 @@ def audit(
         peers=PEERS if peers is None else peers,
         playing=on_round,
         clock=clock,
+        conditions=simulated,
     )
     rounds = network.draw_rounds(labels=audits.none_one_or_all(network.whole_rounds(trials), cluster_size))
     return _audited(audits.audit_of_rounds(rounds, flip_probability=flip, **at).record())

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
@@ -20,12 +20,13 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.masked_feature_sums import squared_sensitivity
+from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import feature_sums
 from p2p_labeldp.results.result import Noisy, Result, ViewResult
 from p2p_labeldp.studies import array_warnings
 from p2p_labeldp.studies.accountant import Accountant
-from p2p_labeldp.studies.arguments import in_python, own_errors
+from p2p_labeldp.studies.arguments import conditions_of, in_python, own_errors
 from p2p_labeldp.studies.chosen_data import chosen_data, with_settings
 from p2p_labeldp.studies.frames import Tabular, feature_matrix, frame_of
 from p2p_labeldp.studies.seeds import Seed, seed_of
@@ -122,7 +123,7 @@ class Simulated(Tabular):
             )
         if self.result.seed is not None:
             text += "\nNo privacy: the random values come from a known seed."
-        return text
+        return "\n".join([text, *summary.conditions(self.result)])
 
     def _view(self, name: str) -> ViewResult:
         for view in self.result.views:
@@ -150,6 +151,7 @@ def simulate(
     engine: Engine = "population",
     seed: Seed = None,
     labels: Predictions = "text",
+    conditions: Mapping[str, float] | None = None,
 ) -> Simulated:
     """Runs a round in which every row is a peer, and trains a model on the reports.
 
@@ -171,6 +173,8 @@ def simulate(
         seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
             operating system.
         labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``.
+        conditions: ``message_loss``, ``delay`` and ``leaving`` on the virtual engine, as in a configuration.
+            ``result.conditions`` then has their effects.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -182,6 +186,8 @@ def simulate(
     base, table = chosen_data(X, y, data, classes)
     if mechanism is not None:
         base = msgspec.structs.replace(base, mechanism=msgspec.structs.replace(base.mechanism, kind=mechanism))
+    if conditions is not None:
+        base = msgspec.structs.replace(base, conditions=conditions_of(conditions))
     config = with_settings(
         base,
         table,

@@ -129,6 +129,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     """
     check_engine(engine)
     randomness.check_seed(seed)
+    config.conditions.refuse()
     chosen, data = config.updates, config.data
     if data.name is None:
         raise ConfigurationError("given, but private updates need a data set; set data.name instead", field="data.csv")

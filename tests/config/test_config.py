@@ -235,7 +235,7 @@ def test_hash_depends_only_on_the_meaning():
 def test_every_field_of_every_section_has_a_docstring():
     body = [node for module in (sections, updates) for node in ast.parse(inspect.getsource(module)).body]
     found = [n for n in body if isinstance(n, ast.ClassDef) and any("Section" in ast.unparse(b) for b in n.bases)]
-    assert len(found) == 12
+    assert len(found) == 13
     for section in found:
         for field, after in zip(section.body, [*section.body[1:], None], strict=True):
             if isinstance(field, ast.AnnAssign) and "ClassVar" not in ast.unparse(field.annotation):

@@ -46,10 +46,10 @@ class Taped(VirtualNetwork):
         super().__init__(**terms)
         self.asks = []
 
-    def _deliver(self, node, send):
+    def _send(self, process, send):
         if isinstance(send.message, Ask):
-            self.asks.append((node.peer_id, send.to.peer_id))
-        super()._deliver(node, send)
+            self.asks.append((process.address.peer_id, send.to.peer_id))
+        super()._send(process, send)
 
 
 class Lives:

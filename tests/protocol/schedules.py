@@ -21,9 +21,9 @@ import numpy as np
 
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.fault_simulation.faulty_network import FaultyNetwork
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.engines.interface import LocalRound, of_study
+from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.events import Asked, Reported, Tallied
 from p2p_labeldp.protocol import roster, timetable
 from p2p_labeldp.protocol.address import Address
@@ -102,11 +102,11 @@ class InOrder(random.Random):
         pass
 
 
-class Round(FaultyNetwork):
+class Round(VirtualNetwork):
     """One round of a schedule. The learner only hands out rosters and timetables; no delay is random."""
 
     def __init__(self, schedule: Schedule, selected: int) -> None:
-        super().__init__(rng=InOrder(0), faults=(), places={}, watcher=self)
+        super().__init__(rng=InOrder(0), watcher=self)
         self.schedule = schedule
         self.sends: list[tuple[float, int, int, str]] = []  # between peers; a label request is listed as a probe
         self._free_at: dict[bytes, float] = {}  # end of each send queue

@@ -140,25 +140,15 @@ def test_in_an_honest_round_the_peer_reports_with_any_selected_member(study_of):
 @pytest.mark.parametrize("quorum", [0, 20])
 def test_all_report_although_one_peer_needs_600_ms_for_each_reply(study_of, monkeypatch, quorum):
     """The peer's link is slow in both directions. The phases have their default lengths."""
-    answer, pace = VirtualNetwork._answer, phases(peers=20, engine="processes", cores=2)
-    deliver, slow = VirtualNetwork._deliver, {}
+    reply, pace, slow = VirtualNetwork._reply, phases(peers=20, engine="processes", cores=2), []
 
-    def note(network, node, send):
-        if node.machine.name == PEER or send.to.host == f"peer-{PEER}":
-            slow[node, send.send_id] = network.now + send.timeout
-        deliver(network, node, send)
+    def delayed(network, process, request, message, clock, way_back):
+        if PEER in (process.machine.name, network._processes[request.sender].machine.name):
+            slow.append(request)
+            way_back += 0.6
+        reply(network, process, request, message, clock, way_back)
 
-    def delayed(network, node, send_id, reply):
-        expiry = slow.get((node, send_id))
-        if expiry is None:
-            answer(network, node, send_id, reply)
-        elif network.now + 0.6 < expiry:
-            network.at(network.now + 0.6, answer, network, node, send_id, reply)
-        else:
-            network.at(expiry, network._fail, node, send_id, "timeout")
-
-    monkeypatch.setattr(VirtualNetwork, "_deliver", note)
-    monkeypatch.setattr(VirtualNetwork, "_answer", delayed)
+    monkeypatch.setattr(VirtualNetwork, "_reply", delayed)
     terms = {"deadlines": pace.deadlines(), "gossip_period": pace.gossip_period, "quorum": quorum}
     assert [len(play(study_of(seed=seed, sizes=(20,), **terms)).collected.reports) for seed in range(30)] == [20] * 30
     assert slow

@@ -11,7 +11,7 @@ import msgspec
 import pytest
 
 from p2p_labeldp.engines.fault_simulation import scenario, scenario_run
-from p2p_labeldp.engines.fault_simulation.faults import Stop
+from p2p_labeldp.engines.faults import Stop
 from p2p_labeldp.events import Answered, Asked, Committed, Ended, Flipped, Outcome, Ready, Reason
 from p2p_labeldp.protocol.messages import Ask, GetRoster, Refusal
 from p2p_labeldp.protocol.peer import peer as peers

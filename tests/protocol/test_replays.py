@@ -198,7 +198,7 @@ def late_reports(study):
     scene = Scene(study)
 
     def silence():
-        node = scene.network._nodes[scene.ids[VICTIM]]
+        node = scene.network._processes[scene.ids[VICTIM]]
         node.machine = Mute(node.machine)
 
     scene.network.at(IN_EXCHANGE, silence)

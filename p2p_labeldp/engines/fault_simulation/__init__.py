@@ -1,8 +1,6 @@
 """Simulates small rounds with injected faults, and checks the protocol's invariants. A seed determines everything.
 
-faults.py          the kinds of faults, as data
 presets.py         draws the faults of a seed
-faulty_network.py  in-memory network that injects faults
 memory_store.py    state files in memory
 misbehaviour.py    what malicious peers and learners do
 scenario.py        draws a round and its faults from a seed

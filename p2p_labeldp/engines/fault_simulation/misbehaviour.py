@@ -22,17 +22,20 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 import msgspec
 
-from p2p_labeldp.engines.fault_simulation.faults import LEARNER, STRANGER, Lie
-from p2p_labeldp.engines.fault_simulation.faulty_network import Tamper
+from p2p_labeldp.engines.faults import LEARNER, STRANGER, Lie
+from p2p_labeldp.engines.interface import LocalRound
+from p2p_labeldp.engines.virtual import Cast
+from p2p_labeldp.engines.virtual_network import Tamper, VirtualNetwork
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
 from p2p_labeldp.protocol.gossip.ready_records import KIND as READY
 from p2p_labeldp.protocol.gossip.ready_records import ReadyRecord
+from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.messages import (
     DIGEST_BYTES,
     Answer,
@@ -54,9 +57,6 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
 
-if TYPE_CHECKING:
-    from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
-
 OF_PEERS = (
     "equivocates",
     "stale",
@@ -72,7 +72,19 @@ OF_THE_LEARNER = ("false_receipts", "weak_roster", "short_roster")
 FLOOD = 200
 
 
-def arrange(play: ScenarioRun, lie: Lie, rng: random.Random) -> None:
+class _Run(Protocol):
+    """The parts of a simulated round that a malicious party can see and use."""
+
+    study: LocalRound
+    cast: Cast
+    network: VirtualNetwork
+    overheard: list[tuple[bytes, AnyMessage]]
+
+    @property
+    def collector(self) -> Collector: ...
+
+
+def arrange(play: _Run, lie: Lie, rng: random.Random) -> None:
     """Prepares the misbehaviour of one party before the round starts."""
     if lie.party == LEARNER:
         _change_replies(play, play.cast.learner.peer_id, partial(_LEARNER[lie.how], play))
@@ -81,7 +93,7 @@ def arrange(play: ScenarioRun, lie: Lie, rng: random.Random) -> None:
     getattr(malicious, lie.how)()
 
 
-def _change_replies(run: ScenarioRun, party: bytes, tamper: Tamper) -> None:
+def _change_replies(run: _Run, party: bytes, tamper: Tamper) -> None:
     before = run.network.tampers.get(party)
 
     def both(message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
@@ -91,7 +103,7 @@ def _change_replies(run: ScenarioRun, party: bytes, tamper: Tamper) -> None:
 
 
 class _MaliciousPeer:
-    def __init__(self, play: ScenarioRun, party: int, rng: random.Random) -> None:
+    def __init__(self, play: _Run, party: int, rng: random.Random) -> None:
         self.play, self.rng = play, rng
         self.keys = play.cast.stranger if party == STRANGER else play.cast.rings[party]
         self.party = party
@@ -234,7 +246,7 @@ class _MaliciousPeer:
         self._schedule(4, self.ends.closing, self.ends.report, self._report)
 
 
-def _false_receipts(run: ScenarioRun, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
+def _false_receipts(run: _Run, message: AnyMessage, sender: bytes, reply: Message | None) -> Message | None:
     """Replies to a report with a valid receipt for another report."""
     if not isinstance(message, Report):
         return reply
@@ -242,7 +254,7 @@ def _false_receipts(run: ScenarioRun, message: AnyMessage, sender: bytes, reply:
     return Receipt(report.sign_receipt(other, sender, keys=run.cast.learner_keys))
 
 
-def _altered(run: ScenarioRun, reply: Message | None, **changes: object) -> Message | None:
+def _altered(run: _Run, reply: Message | None, **changes: object) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     roster = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster
@@ -250,14 +262,14 @@ def _altered(run: ScenarioRun, reply: Message | None, **changes: object) -> Mess
     return RosterReply(run.cast.learner_keys.sign(rosters.KIND, msgspec.msgpack.encode(changed)), reply.proofs)
 
 
-def _weak_roster(run: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _weak_roster(run: _Run, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     fixed = run.study.terms.flip_probability
     if fixed is None:  # masked counts
         return _altered(run, reply, holding_minimum=1)
     return _altered(run, reply, flip_probability=fixed / 2)
 
 
-def _short_roster(run: ScenarioRun, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
+def _short_roster(run: _Run, _message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
     if not isinstance(reply, RosterReply):
         return reply
     members = rosters.reopen(reply.roster, keys=run.cast.learner_keys).roster.members[DIGEST_BYTES:]

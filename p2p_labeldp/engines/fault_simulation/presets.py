@@ -6,7 +6,7 @@ import random
 from collections.abc import Callable
 
 from p2p_labeldp.engines.fault_simulation import misbehaviour
-from p2p_labeldp.engines.fault_simulation.faults import (
+from p2p_labeldp.engines.faults import (
     LEARNER,
     STRANGER,
     AnyFault,

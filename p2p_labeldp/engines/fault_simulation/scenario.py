@@ -12,7 +12,7 @@ from p2p_labeldp import randomness
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.fault_simulation import presets
-from p2p_labeldp.engines.fault_simulation.faults import AnyFault
+from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.engines.interface import LocalRound
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters

@@ -12,8 +12,6 @@ from p2p_labeldp import randomness
 from p2p_labeldp.auditing import invariants
 from p2p_labeldp.auditing.invariants import Given, RosterSeen, Rules, Witnessed
 from p2p_labeldp.engines.fault_simulation import misbehaviour
-from p2p_labeldp.engines.fault_simulation.faults import LEARNER, STRANGER, Crash, Lie, Skew, SlowDisk, Stop
-from p2p_labeldp.engines.fault_simulation.faulty_network import FaultyNetwork
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
 from p2p_labeldp.engines.fault_simulation.scenario import (
     COINS,
@@ -25,8 +23,10 @@ from p2p_labeldp.engines.fault_simulation.scenario import (
     ScenarioResult,
     generator,
 )
+from p2p_labeldp.engines.faults import LEARNER, STRANGER, Crash, Lie, Skew, SlowDisk, Stop
 from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.engines.virtual import cast, joins_at
+from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.errors import LabelDPError, ProtocolError
 from p2p_labeldp.events import Ended, Event, Name, Outcome, Reason
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -73,7 +73,7 @@ class ScenarioRun:
         self._commitments: dict[Name, OpenedRoster] = {}
         self._known: dict[Name, frozenset[Name]] = {}
         self._timed: dict[Name, tuple[float, float]] = {}
-        self.network = FaultyNetwork(
+        self.network = VirtualNetwork(
             rng=generator(scenario.seed, NETWORK), faults=scenario.faults, places=self._ids, watcher=self
         )
 

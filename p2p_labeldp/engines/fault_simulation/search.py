@@ -10,9 +10,9 @@ import msgspec
 
 from p2p_labeldp.auditing import invariants
 from p2p_labeldp.engines.fault_simulation import scenario, sum_scenario
-from p2p_labeldp.engines.fault_simulation.faults import AnyFault
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioResult
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
+from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.errors import ConfigurationError
 
 

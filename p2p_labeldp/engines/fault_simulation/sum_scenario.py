@@ -9,9 +9,9 @@ from dataclasses import replace
 import msgspec
 
 from p2p_labeldp.engines.fault_simulation import scenario
-from p2p_labeldp.engines.fault_simulation.faults import LEARNER, Crash
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
+from p2p_labeldp.engines.faults import LEARNER, Crash
 from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.protocol.manifest import Masking

@@ -81,6 +81,7 @@ class Question:
     table: UserTable | None = None
 
     def __post_init__(self) -> None:
+        self.config.conditions.refuse()
         if self.config.mechanism.kind != central_mechanisms.RESAMPLING:
             raise ConfigurationError(
                 f"{self.config.mechanism.kind!r} given; only 'resampling' can be measured", field="mechanism.kind"

@@ -11,7 +11,8 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp import randomness
-from p2p_labeldp.engines.virtual import VirtualNetwork, transparent_keys
+from p2p_labeldp.engines.virtual import transparent_keys
+from p2p_labeldp.engines.virtual_network import VirtualNetwork
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.protocol.address import Address

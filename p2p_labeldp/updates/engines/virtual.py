@@ -8,7 +8,8 @@ from functools import partial
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.engines.virtual import DEFAULT_LATENCY, VirtualNetwork, joins_at, transparent_keys
+from p2p_labeldp.engines.virtual import joins_at, transparent_keys
+from p2p_labeldp.engines.virtual_network import DEFAULT_LATENCY, VirtualNetwork
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Replay, Stream
 from p2p_labeldp.updates.engines.interface import (

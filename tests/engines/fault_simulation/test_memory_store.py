@@ -3,8 +3,8 @@
 import pytest
 
 from p2p_labeldp.engines.fault_simulation import scenario, scenario_run
-from p2p_labeldp.engines.fault_simulation.faults import LEARNER
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
+from p2p_labeldp.engines.faults import LEARNER
 from p2p_labeldp.network.store import Store
 
 

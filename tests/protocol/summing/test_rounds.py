@@ -11,8 +11,8 @@ import pytest
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.fault_simulation import search, sum_scenario
-from p2p_labeldp.engines.fault_simulation.faults import LEARNER, Crash
 from p2p_labeldp.engines.fault_simulation.memory_store import MemoryStore
+from p2p_labeldp.engines.faults import LEARNER, Crash
 from p2p_labeldp.engines.interface import of_study
 from p2p_labeldp.engines.processes import launcher
 from p2p_labeldp.errors import LabelAlreadyReleased

@@ -170,9 +170,9 @@ def play(of=MANIFEST, *, peers=None, until=200.0, disk=None, averaging=averager,
         net.at(0.01 * i, lambda peer=peer: join(peer))
 
     def look():
-        if LEARNER.peer_id not in net._nodes:
+        if not net.alive(LEARNER.peer_id):
             live()
-        if hurt is not None and keys(hurt[0]).peer_id not in net._nodes:
+        if hurt is not None and not net.alive(keys(hurt[0]).peer_id):
             join(contributor(hurt[0], of, ledger=UpdateLedger(hurt[1].facts)))
         if net.now < until:
             net.at(net.now + 1.0, look)

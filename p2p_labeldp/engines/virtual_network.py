@@ -1,0 +1,411 @@
+"""The in-memory network, with a virtual clock. It can lose, delay and repeat messages, and crash or suspend parties.
+
+All random choices come from one generator in the order of events, so a seed always gives the same trace. A process that
+was suspended, or waited for its disk, then handles its backlog of messages and timers in random order.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import heapq
+import itertools
+import random
+import struct
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, Protocol
+
+from p2p_labeldp.engines.faults import AnyFault, Duplication, Latency, Loss, Partition, Reordering
+from p2p_labeldp.events import Event
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.effects import Effect, Persist, Send
+from p2p_labeldp.protocol.messages import AnyMessage, Message
+from p2p_labeldp.protocol.stored_events import encode, exported
+
+DEFAULT_LATENCY = (0.001, 0.02)  # seconds one way, uniform
+MAX_LATENCY = 60.0  # seconds that faults can add, longer than every timeout; a Pareto distribution has no maximum
+_time = struct.Struct(">d").pack
+
+
+class VirtualParty(Protocol):
+    """A party on the in-memory network: a ``StateMachine``, or a wrapper that changes or drops its messages."""
+
+    def start(self, now: float) -> None: ...
+    def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message | None: ...  # None: no reply is sent
+    def answered(self, send_id: int, reply: AnyMessage, now: float) -> None: ...
+    def failed(self, send_id: int, reason: str, now: float) -> None: ...
+    def wake(self, now: float) -> None: ...
+    def wake_at(self) -> float | None: ...
+    def close(self, now: float) -> None: ...
+    def effects(self) -> list[Effect]: ...
+
+
+class FaultWatcher(Protocol):
+    """Observes all parties of a round, and decides when they crash."""
+
+    def dies(self, party: bytes, effect: Effect) -> str | None:
+        """Returns ``before`` or ``after`` if the party crashes at this effect, otherwise None."""
+        ...
+
+    def died(self, party: bytes) -> None:
+        """Called when a party has crashed."""
+        ...
+
+    def happened(self, party: bytes, fact: Event) -> None:
+        """Called with each event that a party persists or observes."""
+        ...
+
+    def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
+        """Called when ``party`` sends a request."""
+        ...
+
+    def replied(self, party: bytes, to: bytes, message: AnyMessage, reply: AnyMessage, now: float) -> None:
+        """Called when ``party`` sends a reply. ``now`` is the time by its own clock."""
+        ...
+
+
+Tamper = Callable[[AnyMessage, bytes, Message | None], Message | None]
+
+
+class Killed(Exception):
+    """Simulates ``kill -9`` of a peer or learner. Its ``store`` callback raises this while it stores an event."""
+
+
+@dataclass(slots=True, eq=False)
+class _Process:
+    """Process of a peer or learner, from its start to its crash."""
+
+    machine: VirtualParty
+    address: Address
+    store: Callable[[Event], None] | None
+    skew: float
+    disk_seconds: float
+    running: bool = True
+    timer: float | None = None  # when the next timer fires, by the party's own clock
+    blocked_until: float = 0.0
+    waiting: list[Callable[[], None]] = field(default_factory=list)
+    draining: bool = False
+
+
+@dataclass(slots=True, eq=False)
+class _Request:
+    """A request on its way. ``then`` gets the first result, a reply or the reason of a failure, and is then None."""
+
+    sender: bytes
+    to: bytes
+    message: AnyMessage
+    then: Callable[[Message | str], None] | None
+
+    def finish(self, result: Message | str) -> None:
+        then, self.then = self.then, None
+        if then is not None:
+            then(result)
+
+
+class VirtualNetwork:
+    """In-memory network with a virtual clock and a heap of future events.
+
+    Args:
+        rng: Source of all random choices.
+        latency: Minimum and maximum seconds that a message takes in one direction, without faults.
+        faults: Faults to inject. Only latency, loss, duplication, reordering and partitions are used here.
+        places: Id of each party by its index, for partitions.
+        watcher: Observes the parties and decides when they crash.
+    """
+
+    def __init__(
+        self,
+        *,
+        rng: random.Random,
+        latency: tuple[float, float] = DEFAULT_LATENCY,
+        faults: Iterable[AnyFault] = (),
+        places: dict[int, bytes] | None = None,
+        watcher: FaultWatcher | None = None,
+    ) -> None:
+        self.now = 0.0
+        self.facts: list[Event] = []
+        self.messages = 0
+        self.tampers: dict[bytes, Tamper] = {}
+        self.unable_until: dict[bytes, float] = {}  # end of the last interval of ``held_up``, by the virtual clock
+        self.held_up: dict[bytes, list[tuple[float, float]]] = {}  # when a party could do nothing, by its own clock
+        self._rng = rng
+        self._least, self._spread = latency[0], latency[1] - latency[0]
+        self._watcher = watcher
+        self._processes: dict[bytes, _Process] = {}
+        self._heap: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
+        self._count = itertools.count()  # events of the same time happen in the order of their scheduling
+        self._trace = hashlib.sha256()
+        faults, ids = list(faults), places or {}
+        self._latencies = [fault for fault in faults if isinstance(fault, Latency)]
+        self._losses = [fault.probability for fault in faults if isinstance(fault, Loss)]
+        self._duplications = [fault for fault in faults if isinstance(fault, Duplication)]
+        self._reorderings = [fault for fault in faults if isinstance(fault, Reordering)]
+        self._partitions = [
+            (fault, {ids[i] for i in fault.sources}, {ids[i] for i in fault.targets})
+            for fault in faults
+            if isinstance(fault, Partition)
+        ]
+
+    def at(self, when: float, action: Callable[..., None], *given: Any) -> None:
+        """Calls ``action(*given)`` at the virtual time ``when``."""
+        heapq.heappush(self._heap, (when, next(self._count), action, given))
+
+    def run(self, until: float) -> None:
+        """Handles all events up to the virtual time ``until``."""
+        heap = self._heap
+        while heap and heap[0][0] <= until:
+            self.now, _, action, given = heapq.heappop(heap)
+            action(*given)
+
+    @property
+    def trace_hash(self) -> str:
+        """Digest of all deliveries and events so far, in order. It does not depend on ciphertexts."""
+        return self._trace.hexdigest()
+
+    # -- parties ---------------------------------------------------------------------------------------------------
+
+    def begin(
+        self,
+        machine: VirtualParty,
+        address: Address,
+        *,
+        store: Callable[[Event], None] | None = None,
+        skew: float = 0.0,
+        disk_seconds: float = 0.0,
+    ) -> None:
+        """Starts the simulated process of a peer or learner now. It replaces an earlier process of that party.
+
+        Args:
+            machine: Its state machine.
+            address: Its address.
+            store: Gets each event that it persists. By raising ``Killed``, the store crashes it before its next effect.
+            skew: Seconds by which its clock is ahead.
+            disk_seconds: Seconds that it needs to persist an event.
+        """
+        if (earlier := self._processes.get(address.peer_id)) is not None:
+            earlier.running = False
+        self._processes[address.peer_id] = process = _Process(machine, address, store, skew, disk_seconds)
+        self._record_pause(process, self.now)
+        machine.start(self._clock(process))
+        self._run_effects(process)
+
+    add = begin
+
+    def alive(self, party: bytes) -> bool:
+        """Returns whether the party has a process, running or suspended."""
+        return party in self._processes
+
+    def kill(self, party: bytes) -> None:
+        """Crashes the party's process. Messages on their way to it are lost."""
+        if (process := self._processes.pop(party, None)) is not None:
+            process.running = False
+            if self._watcher is not None:
+                self._watcher.died(party)
+
+    def remove(self, peer_id: bytes) -> None:
+        """Does the same as ``kill``, but raises ``KeyError`` if the party has no process."""
+        self.kill(self._processes[peer_id].address.peer_id)
+
+    def stop(self, party: bytes, seconds: float) -> None:
+        """Suspends the party's process for ``seconds``."""
+        process = self._processes.get(party)
+        if process is not None:
+            process.blocked_until = max(process.blocked_until, self.now + seconds)
+            self._record_pause(process, process.blocked_until)
+
+    def _clock(self, process: _Process) -> float:
+        return max(0.0, self.now + process.skew)
+
+    def _record_pause(self, process: _Process, until: float) -> None:
+        party = process.address.peer_id
+        self.unable_until[party] = max(self.unable_until.get(party, 0.0), until)
+        self.held_up.setdefault(party, []).append((self._clock(process), until + process.skew))
+
+    def _when_unblocked(self, process: _Process, action: Callable[..., None], *given: Any) -> None:
+        """Calls ``action(process, *given)`` now, or as soon as the process can continue."""
+        if not process.running:
+            return
+        if self.now < process.blocked_until or process.waiting:
+            process.waiting.append(partial(action, process, *given))
+            self._drain_later(process)
+        else:
+            action(process, *given)
+
+    def _drain_later(self, process: _Process) -> None:
+        if not process.draining:
+            process.draining = True
+            self.at(max(process.blocked_until, self.now), self._drain, process)
+
+    def _drain(self, process: _Process) -> None:
+        process.draining = False
+        if not process.running:
+            return
+        self._rng.shuffle(process.waiting)
+        while process.waiting and process.running:
+            if self.now < process.blocked_until:
+                self._drain_later(process)
+                return
+            process.waiting.pop()()
+
+    def _run_effects(self, process: _Process) -> float | None:
+        """Carries out the pending effects of the process's state machine in order, and sets its next timer.
+
+        Returns the seconds that the disk needs for this, or None if the process crashed.
+        """
+        party, watcher, delay = process.address.peer_id, self._watcher, 0.0
+        try:
+            for effect in process.machine.effects():
+                crashes = None if watcher is None else watcher.dies(party, effect)
+                if crashes == "before":
+                    raise Killed
+                if isinstance(effect, Send):
+                    self._after(delay, self._send, process, effect)
+                else:
+                    if process.store is not None and isinstance(effect, Persist):
+                        process.store(effect.fact)
+                        delay += process.disk_seconds
+                    self._record_event(party, effect.fact)
+                if crashes is not None:
+                    raise Killed
+        except Killed:
+            self.kill(party)
+            return None
+        if delay:
+            process.blocked_until = max(process.blocked_until, self.now + delay)
+            self._record_pause(process, process.blocked_until)
+        due = process.machine.wake_at()
+        if due is not None and (process.timer is None or due < process.timer):
+            process.timer = due
+            self.at(max(due - process.skew, self.now), self._when_unblocked, process, self._fire, due)
+        return delay
+
+    def _record_event(self, party: bytes, event: Event) -> None:
+        if self._watcher is not None:
+            self._watcher.happened(party, event)
+        if (public := exported(event)) is not None:
+            self._trace.update(encode(public))
+            self.facts.append(public)
+
+    def _after(self, delay: float, action: Callable[..., None], *given: Any) -> None:
+        if delay:
+            self.at(self.now + delay, action, *given)
+        else:
+            action(*given)
+
+    def _fire(self, process: _Process, due: float) -> None:
+        if process.timer != due:
+            return  # replaced by an earlier timer
+        process.timer = None
+        process.machine.wake(max(self._clock(process), due))  # a rounding error must not make it early
+        self._run_effects(process)
+
+    # -- messages --------------------------------------------------------------------------------------------------
+
+    def call(self, sender: bytes, to: bytes, message: AnyMessage, then: Callable[[Message | str], None]) -> None:
+        """Sends a request of a party that has no process yet. ``then`` gets the reply or ``unreachable``, if either
+        arrives."""
+        self._transmit(_Request(sender, to, message, then))
+
+    def reached(self, to: bytes, message: AnyMessage, sender: bytes) -> Message | None:
+        """Delivers such a request at once, without loss. Returns the reply, or None if there is none."""
+        process = self._processes.get(to)
+        if process is None or self.now < process.blocked_until or process.waiting or self._partitioned(sender, to):
+            return None
+        reply = process.machine.receive(message, sender, self._clock(process))
+        self.messages += 2
+        return reply if self._run_effects(process) is not None else None
+
+    def request(self, to: bytes, message: AnyMessage, sender: bytes) -> Message | None:
+        """Does the same as ``reached``, but raises ``KeyError`` if the receiver has no process."""
+        return self.reached(self._processes[to].address.peer_id, message, sender)
+
+    def inject(self, sender: bytes, to: bytes, message: AnyMessage) -> None:
+        """Sends a message of a malicious party, whose reply is ignored."""
+        self.messages += 1
+        self.at(self.now + self._latency(), self._arrive, _Request(sender, to, message, None))
+
+    def _latency(self) -> float:
+        usual, added = self._least + self._spread * self._rng.random(), 0.0
+        for latency in self._latencies:
+            match latency.law:
+                case "exponential":
+                    added += self._rng.expovariate(1.0 / latency.seconds)
+                case "pareto":
+                    added += latency.seconds * self._rng.paretovariate(1.5)
+                case _:
+                    added += latency.seconds * self._rng.random()
+        for reordering in self._reorderings:
+            if self._rng.random() < reordering.probability:
+                added += reordering.seconds * self._rng.random()
+        return usual + min(added, MAX_LATENCY) if added else usual
+
+    def _partitioned(self, sender: bytes, to: bytes) -> bool:
+        for cut, sources, targets in self._partitions:
+            if cut.start <= self.now < cut.start + cut.seconds and (
+                (sender in sources and to in targets) or (not cut.one_way and sender in targets and to in sources)
+            ):
+                return True
+        return False
+
+    def _lost(self, sender: bytes, to: bytes) -> bool:
+        if not (self._partitions or self._losses):
+            return False  # most rounds have neither, and this is asked for every message
+        return self._partitioned(sender, to) or any(self._rng.random() < probability for probability in self._losses)
+
+    def _send(self, process: _Process, send: Send) -> None:
+        """Sends a request. The sender gets exactly one result by the timeout: a reply or a failure."""
+        if not process.running:
+            return
+        then = partial(self._when_unblocked, process, self._notify, send.send_id)
+        request = _Request(process.address.peer_id, send.to.peer_id, send.message, then)  # type: ignore[arg-type]  # machines send known ones
+        if self._watcher is not None:
+            self._watcher.sent(request.sender, request.to, request.message, self.now)
+        self.at(self.now + send.timeout, request.finish, "timeout")
+        self._transmit(request)
+
+    def _notify(self, process: _Process, send_id: int, result: AnyMessage | str) -> None:
+        if isinstance(result, str):
+            process.machine.failed(send_id, result, self._clock(process))
+        else:
+            process.machine.answered(send_id, result, self._clock(process))
+        self._run_effects(process)
+
+    def _transmit(self, request: _Request) -> None:
+        self.messages += 1
+        arrivals = [self._latency()]
+        for duplication in self._duplications:
+            if self._rng.random() < duplication.probability:
+                arrivals.append(arrivals[0] + duplication.seconds * self._rng.random())
+        for latency in arrivals:
+            if not self._lost(request.sender, request.to):
+                self.at(self.now + latency, self._arrive, request)
+
+    def _arrive(self, request: _Request) -> None:
+        process = self._processes.get(request.to)
+        if process is None:
+            self.at(self.now + self._latency(), request.finish, "unreachable")
+        else:
+            self._when_unblocked(process, self._handle_request, request)
+
+    def _handle_request(self, process: _Process, request: _Request) -> None:
+        self._trace.update(_time(self.now) + request.to + type(request.message).__name__.encode())
+        clock, way_back = self._clock(process), self._latency()
+        reply = process.machine.receive(request.message, request.sender, clock)
+        delay = self._run_effects(process)
+        if delay is None:
+            self.at(self.now + way_back, request.finish, "unreachable")
+            return
+        if request.to in self.tampers:
+            reply = self.tampers[request.to](request.message, request.sender, reply)
+        if reply is not None:
+            self._after(delay, self._reply, process, request, reply, clock, way_back)
+
+    def _reply(self, process: _Process, request: _Request, reply: AnyMessage, clock: float, way_back: float) -> None:
+        if not process.running:
+            return
+        self.messages += 1
+        if self._watcher is not None:
+            self._watcher.replied(request.to, request.sender, request.message, reply, clock)
+        if not self._lost(request.to, request.sender):
+            self.at(self.now + way_back, request.finish, reply)

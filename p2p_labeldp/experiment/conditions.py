@@ -1,0 +1,68 @@
+"""Counts what message loss, delay and leaving peers did to a round on the virtual engine."""
+
+from __future__ import annotations
+
+import math
+import statistics
+from collections import Counter, defaultdict
+
+import msgspec
+import numpy as np
+
+from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.engines.interface import EngineResult
+from p2p_labeldp.events import Ended, Held, Listed, Name, Reason, Tallied
+from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.results.result import ConditionsResult
+
+
+def effects(prepared: Prepared, played: EngineResult) -> ConditionsResult | None:
+    """Returns the round's conditions and their effects; None if it had none."""
+    settings, reports = msgspec.structs.asdict(prepared.config.conditions), played.collected.reports
+    if not any(settings.values()):
+        return None
+    ends = {event.peer: event.reason or event.outcome for event in played.facts if isinstance(event, Ended)}
+    left = {peer for peer, end in ends.items() if end is Reason.CRASHED}
+    in_vain = Counter(str(ends[peer]) for peer in played.spent.difference(report.peer for report in reports))
+    large_enough = np.flatnonzero(prepared.sizes >= prepared.study.terms.minimum_size).tolist()
+    lost = sorted(set(large_enough).difference(report.cluster for report in reports))
+    return ConditionsResult(
+        **settings,
+        left=len(left),
+        reports=len(reports),
+        spent_without_report=dict(in_vain.most_common()),
+        lost_clusters=lost,
+        tolerated_loss_needed=_needed(prepared, played, lost, left) if lost else None,
+    )
+
+
+def _needed(prepared: Prepared, played: EngineResult, lost: list[int], left: set[Name]) -> float | None:
+    """Returns the smallest tolerated loss that would have saved all ``lost`` clusters, or None if there is none."""
+    from p2p_labeldp.accounting import leaving  # imports scipy.stats, which takes half a second
+
+    terms, mechanism = prepared.study.terms, prepared.mechanism
+    rosters: dict[int, set[Name]] = defaultdict(set)
+    for event in played.facts:
+        if isinstance(event, Listed):
+            rosters[event.cluster].add(event.peer)
+    held = {event.peer for event in played.facts if isinstance(event, Held)}
+    tallies = {one.peer: int.from_bytes(one.holding).bit_count() for one in played.facts if isinstance(one, Tallied)}
+
+    def reports(members: set[Name], loss: float) -> float:
+        size, gone = len(members), len(members & left)
+        if size < terms.minimum_size or loss <= terms.tolerated_loss:  # the cluster was lost for another reason
+            return 0.0
+        least = holding_minimum(size, loss)
+        if isinstance(mechanism, MaskedCounts):  # the members that left must be why it failed
+            failed = size - gone < holding_minimum(size, terms.tolerated_loss)
+            return float(failed and mechanism.group(size).quorum <= least <= size - gone)
+        # Lost messages also cost probes and ready records. The members' own counts include these.
+        if prepared.config.conditions.affect_messages:
+            counted = statistics.median_low([tallies[peer] for peer in members & tallies.keys()] or [0])
+            if counted < least:
+                return 0.0
+        return float(leaving.enough_hold(size, loss, left=gone, members=len(members & held)))
+
+    needed = [rosters[group] for group in ([0] if terms.masking and terms.masking.one_group else lost)]
+    return leaving.least_tolerated_loss(lambda loss: math.prod(reports(members, loss) for members in needed))
