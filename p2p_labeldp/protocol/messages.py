@@ -1,26 +1,6 @@
 """Messages between peers and the learner. Each request gets one reply at once.
 
-    request                     reply                    between
-    GetManifest                 ManifestReply            peer -> learner
-    CallBack                    Done                     peer -> learner, which then sends an empty Push
-    Digest                      Offer                    peer -> peer, learner -> peer
-    Push                        Done                     peer -> peer; peer -> learner, with its own record
-    GetRoster                   RosterReply              peer -> learner, peer -> peer
-    RosterReply                 Done                     learner -> peer, before the join deadline
-    Begin                       Done                     learner -> peer
-    Contradiction               Done                     peer -> peer; also the reply to a digest
-    Ask                         Answer                   peer -> peer
-    Probe                       Done                     peer -> peer
-    Report                      Receipt                  peer -> learner
-    Done                        Done                     learner -> peer, when it has all reports
-    GetDeal                     Deal                     learner -> peer, for masked sums (also the next four)
-    Dealers                     Report
-    Summands                    Confirmations
-    Confirmations               Shares
-    Receipt or NoSum            Done
-    GetRound                    RoundReply               peer -> learner, for private updates
-    Contribute                  Done                     peer -> learner, for private updates
-    any request                 Refusal                  with `retry` if it may succeed later
+``docs/protocol.md`` says who sends each message in which phase, and lists the replies and refusals.
 
 Messages are MessagePack arrays in the body of a signed HTTP request. The signature identifies the sender, so no message
 has a field for it. Data that is stored or forwarded (manifest, peer record, roster, ready record, receipt) is a signed

@@ -1,0 +1,167 @@
+"""``docs/protocol.md`` has every message and field of the code, and is enough to talk to a real learner."""
+
+import asyncio
+import hashlib
+import http.client
+import re
+import time
+import typing
+from pathlib import Path
+
+import msgspec
+import pytest
+from free_ports import free_ports
+from msgspec import inspect
+from network.test_peers import LEARNER, terms
+
+import p2p_labeldp
+from p2p_labeldp.crypto.identity import SigningKey
+from p2p_labeldp.network.http import server
+from p2p_labeldp.network.learner import serve
+from p2p_labeldp.protocol import admission, manifest, messages, report, roster, timetable
+from p2p_labeldp.protocol.gossip import directory, ready_records
+from p2p_labeldp.protocol.summing import lists
+from p2p_labeldp.updates.protocol import manifest as updates
+from protocol import foreign_peer as foreign
+
+PAGE = (Path(__file__).parents[2] / "docs" / "protocol.md").read_text(encoding="utf-8")
+MODULES = (messages, manifest, directory, admission, roster, timetable, ready_records, report, lists, updates)
+STRUCTS = {
+    one
+    for module in MODULES
+    for one in vars(module).values()
+    if isinstance(one, type) and issubclass(one, msgspec.Struct) and one.__module__ == module.__name__
+} - {messages.Message}
+ADA, BEN, NOW = bytes([1]) * 32, bytes([2]) * 32, 1_700_000_000
+
+
+def bounds(low, high):
+    if low is None and high is None:
+        return ""
+    return f" {high:,}" if low == high else f" {low or 0:,} to {high:,}" if high is not None else f" from {low:,}"
+
+
+def notation(kind):
+    """Returns a type as the page writes it."""
+    match kind:
+        case inspect.BytesType() | inspect.StrType():
+            name = "bytes" if isinstance(kind, inspect.BytesType) else "text"
+            return name + bounds(kind.min_length, kind.max_length)
+        case inspect.IntType():
+            return "int" + bounds(kind.ge, None if kind.le == 2**63 - 1 else kind.le)
+        case inspect.VarTupleType():
+            return f"list{bounds(kind.min_length, kind.max_length)} of {notation(kind.item_type)}"
+        case inspect.UnionType():
+            return " or ".join(map(notation, kind.types))
+        case inspect.LiteralType():
+            return " or ".join(f'"{value}"' for value in kind.values)
+        case inspect.StructType() | inspect.EnumType():
+            return kind.cls.__name__
+    return {inspect.FloatType: "float", inspect.BoolType: "bool", inspect.NoneType: "nil", inspect.DictType: "map"}[
+        type(kind)
+    ]
+
+
+def fields_of(struct):
+    found = inspect.type_info(struct).fields
+    return "; ".join(f"`{one.name}`{'' if one.required else '?'} {notation(one.type)}" for one in found) or "none"
+
+
+@pytest.mark.parametrize("struct", sorted(STRUCTS, key=lambda one: one.__name__), ids=lambda one: one.__name__)
+def test_each_message_and_record_has_a_row_with_its_fields_in_order(struct):
+    (row,) = [line for line in PAGE.splitlines() if line.startswith(f"| `{struct.__name__}`")]
+    assert f"| {fields_of(struct)} |" in row
+    config = struct.__struct_config__
+    assert ("(map)" in row) != config.array_like
+    assert config.tag is None or f'`"{config.tag}"`' in row
+
+
+def test_no_message_is_forgotten_and_no_row_is_left_over():
+    assert set(typing.get_args(messages.AnyMessage)) <= STRUCTS
+    assert set(re.findall(r"^\| `([A-Z]\w+)`", PAGE, re.MULTILINE)) == {one.__name__ for one in STRUCTS}
+
+
+def test_each_refusal_and_status_is_on_the_page():
+    package = Path(p2p_labeldp.__file__).parent
+    code = "".join(
+        path.read_text() for name in ("protocol", "updates/protocol") for path in (package / name).rglob("*.py")
+    )
+    reasons = set(re.findall(r'Refusal\("(\w+)"', code))
+    statuses = set(re.findall(r'\b([45]\d\d), f?"(\w+)', Path(server.__file__).read_text()))
+    assert len(reasons) > 20
+    assert len(statuses) > 10
+    assert not {reason for reason in reasons if f"`{reason}`" not in PAGE}
+    assert not {pair for pair in statuses if "{} `{}".format(*pair) not in PAGE}
+
+
+def example():
+    """Returns the page's request and reply, each as header fields and body."""
+    ids = {"recipient": foreign.id_of(BEN), "authority": "learner.example:7400"}
+    asked = foreign.request(ADA, ["manifest?", "peer.example", 7401], now=NOW, nonce=bytes(range(16)), **ids)
+    return asked, foreign.reply(BEN, ["no", "not_ready", True], recipient=foreign.id_of(ADA), asked=asked[0], now=NOW)
+
+
+def as_text(first, fields, body):
+    lines = [first, *(f"{name}: {value}" for name, value in fields.items()), f"content-length: {len(body)}"]
+    return "\n".join([*lines, "", body.hex(" ")])
+
+
+def post(port, fields, body):
+    connection = http.client.HTTPConnection("127.0.0.1", port)
+    try:
+        connection.request("POST", foreign.ROUTE, body, fields)
+        response = connection.getresponse()
+        assert response.status == 200
+        return response.headers, response.read()
+    finally:
+        connection.close()
+
+
+async def test_the_example_has_the_bytes_that_a_real_server_accepts_and_sends():
+    asked, answered = example()
+    assert as_text("POST /p2p/v1 HTTP/1.1", *asked) in PAGE
+    assert as_text("HTTP/1.1 200 OK", *answered) in PAGE
+    refusal = msgspec.msgpack.encode(messages.Refusal("not_ready", retry=True))
+    ben = server.HttpServer(SigningKey(BEN), lambda *_: refusal, wall_clock=lambda: NOW, read_timeout_seconds=600)
+    try:
+        fields, body = await asyncio.to_thread(post, await ben.start("127.0.0.1", 0), *asked)
+    finally:
+        await ben.close()
+    assert ({name: fields[name] for name in answered[0]}, body) == answered
+
+
+async def test_a_peer_that_follows_the_page_gets_the_manifest_and_its_record_is_accepted():
+    announced, stopped, events = asyncio.get_running_loop().create_future(), asyncio.Event(), []
+    long = manifest.Deadlines(join=3000.0, exchange=3100.0, closing=3200.0, report=3300.0)
+
+    async def given():
+        return terms(deadlines=long, quorum=1)
+
+    port, own = free_ports(2)
+    options = {"host": "127.0.0.1", "port": port, "announce": announced.set_result, "stopped": stopped}
+    serving = asyncio.create_task(serve(given, keys=LEARNER, sink=events.append, **options))
+    learner, nonces = (await announced).peer_id, iter(range(9))
+
+    async def ask(*message):
+        at = {"authority": f"127.0.0.1:{port}", "now": int(time.time()), "nonce": bytes([next(nonces)]) * 16}
+        asked, body = foreign.request(ADA, message, recipient=learner, **at)
+        answer = await asyncio.to_thread(post, port, asked, body)
+        return foreign.read_reply(*answer, sender=learner, recipient=foreign.id_of(ADA), asked=asked)
+
+    try:
+        tag, signed, _elapsed = await ask("manifest?", "127.0.0.1", own)
+        content, round_id = foreign.read_envelope(signed, "manifest", signer=learner), hashlib.sha256(signed).digest()
+        assert (tag, content["classes"]) == ("manifest", ["no", "yes"])
+        assert await ask("roster?", round_id, 0) == ["no", "not_yet", True]
+        record = [round_id, 0, "127.0.0.1", own, bytes([9]) * 32, 0, content["deadlines"]["report"], 0]
+        assert await ask("push", round_id, 0, [foreign.envelope(ADA, "peer", record)]) == ["done"]
+        assert await ask("roster?", round_id, 0) == ["no", "no_roster", False]  # the quorum of one is there
+    finally:
+        stopped.set()
+        await serving
+
+
+def test_sealed_data_has_the_info_of_the_page():
+    parts = b"r" * 32, b"o" * 32, b"p" * 32
+    assert report.answer_info(*parts) == foreign.info("answer", *parts)
+    assert report.report_info(*parts) == foreign.info("report", *parts)
