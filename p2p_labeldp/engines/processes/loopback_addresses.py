@@ -37,10 +37,21 @@ class Block:
 
     def address(self, index: int) -> tuple[str, int]:
         """Returns host and port of a party. The learner has the index 0, the first peer 1."""
-        if self.octet is None:
-            return "127.0.0.1", self.first_port + 1 + index
-        high, low = divmod(index + 2, 250)  # .0.1 reserves the block
-        return f"127.{self.octet}.{high}.{low + 1}", self.first_port
+        return _address(self.octet, self.first_port, index)
+
+
+def _address(octet: int | None, first_port: int, index: int) -> tuple[str, int]:
+    if octet is None:
+        return "127.0.0.1", first_port + 1 + index
+    high, low = divmod(index + 2, 250)  # .0.1 reserves the block
+    return f"127.{octet}.{high}.{low + 1}", first_port
+
+
+def beside(learner: tuple[str, int], peers: int) -> list[tuple[str, int]]:
+    """Returns the addresses of the peers in the block of this learner."""
+    host, port = learner
+    octet, first_port = (None, port - 1) if host == "127.0.0.1" else (int(host.split(".")[1]), port)
+    return [_address(octet, first_port, index) for index in range(1, peers + 1)]
 
 
 def claim(count: int) -> Block:

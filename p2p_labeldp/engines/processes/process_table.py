@@ -17,17 +17,19 @@ import time
 from contextlib import suppress
 from functools import cache, partial
 
+from p2p_labeldp.engines.processes import loopback_addresses
 from p2p_labeldp.network.shared_clock import BUSY, DUE, EPOCH, PEERS, Numbers, SharedClock
 
 if sys.platform == "win32":
     raise ImportError("the engine 'processes' needs Linux or macOS")
 
 COLUMNS = 8  # of 8 bytes, so that each row has its own cache line
-_ROWS, _SIMULATED, _LOOP_SECONDS = range(3, 6)  # columns of the head, after those of the clock
+_ROWS, _SIMULATED, _LOOP_SECONDS, _PACKED = range(3, 7)  # columns of the head, after those of the clock
 PID, ENDED, STATUS = range(3, 6)  # columns of a row, after those of the clock
 LEARNER, ZYGOTE, FIRST_PEER = range(3)  # rows
 OPTION = "--table="
 LOOP_SECONDS, LOOP_SECONDS_A_PEER = 30.0, 0.05  # CPU time without progress, after which a process ends itself
+_GATEWAYS = 16  # most processes that keep connections to each other; each pair can have 32
 _ROW_BYTES = 8 * COLUMNS
 _TRACEBACK_BYTES = 1 << 13
 
@@ -54,12 +56,12 @@ class ProcessTable:
         self.simulated = bool(self.head[_SIMULATED])
 
     @classmethod
-    def create(cls, *, processes: int, peers: int, simulated: bool) -> ProcessTable:
+    def create(cls, *, processes: int, peers: int, simulated: bool, packed: int = 1) -> ProcessTable:
         """Returns a new table for a learner, a zygote and ``processes`` more. All of them are busy."""
         rows = FIRST_PEER + processes
         numbers = memoryview(bytearray(_ROW_BYTES * (1 + rows))).cast("d")
         numbers[EPOCH], numbers[PEERS], numbers[_ROWS], numbers[_SIMULATED] = time.time(), peers, rows, simulated
-        numbers[_LOOP_SECONDS] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers
+        numbers[_LOOP_SECONDS], numbers[_PACKED] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers, packed
         for row in range(rows):
             numbers[(1 + row) * COLUMNS + DUE] = BUSY
         fd = unnamed_file()
@@ -107,6 +109,21 @@ class ProcessTable:
 def inherited() -> ProcessTable | None:
     """Returns the table that the launcher gave this process, and removes its argument. None without a launcher."""
     return ProcessTable(int(sys.argv.pop().removeprefix(OPTION))) if sys.argv[-1].startswith(OPTION) else None
+
+
+def inherited_gateways(learner: tuple[str, int]) -> dict[tuple[str, int], tuple[str, int]]:
+    """Returns the listener of each peer's address, if the peers of a process share that of the first one.
+
+    They do so in a few packed processes on the simulated clock. Connections between processes then stay open.
+    """
+    table = inherited()
+    if table is None or not table.simulated:
+        return {}
+    peers, packed = int(table.head[PEERS]), int(table.head[_PACKED])
+    if packed == 1 or peers > _GATEWAYS * packed:
+        return {}
+    places = loopback_addresses.beside(learner, peers)
+    return {place: places[number - number % packed] for number, place in enumerate(places)}
 
 
 def inherited_clock(parties: int) -> SharedClock | None:

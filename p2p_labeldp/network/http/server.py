@@ -30,6 +30,7 @@ import ssl
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any, cast
 
 import aiohttp
@@ -70,7 +71,7 @@ from p2p_labeldp.network.http.conventions import (
 )
 from p2p_labeldp.network.http.rate_limit import Limiter, Rate
 from p2p_labeldp.network.http.tls_connection import Secured
-from p2p_labeldp.protocol.address import Handler
+from p2p_labeldp.protocol.address import Handler, authority
 
 MAX_BUFFERED_BYTES = 8 * MAX_BODY_BYTES  # total size of the bodies that a server is reading
 MAX_SERVER_CONNECTIONS = 512
@@ -146,6 +147,8 @@ class HttpServer:
         self._listener: asyncio.Server | None = None
         self._manager: web.Server | None = None
         self._empty = asyncio.Event()  # set when the last connection ends
+        self._guests: dict[str, HttpServer] = {}  # servers that share this listener, by their field Host
+        self._leave: Callable[[], object] = lambda: None
 
     async def start(self, host: str, port: int, *, tls: ssl.SSLContext | None = None) -> int:
         """Listens on ``host`` and ``port``, with TLS if ``tls`` is given. Returns the port; for 0 the system chooses.
@@ -172,8 +175,14 @@ class HttpServer:
             raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="address") from error
         return int(self._listener.sockets[0].getsockname()[1])
 
+    def start_behind(self, gateway: HttpServer, host: str, port: int) -> None:
+        """Instead of listening, takes the requests for ``host`` and ``port`` that arrive at ``gateway``."""
+        gateway._guests[authority(host, port)] = self
+        self._leave = partial(gateway._guests.pop, authority(host, port), None)
+
     async def close(self) -> None:
         """Stops listening, gives clients ``SHUTDOWN_SECONDS`` to read their responses, and closes all connections."""
+        self._leave()
         if self._listener is None:
             return
         listener, self._listener = self._listener, None
@@ -249,6 +258,9 @@ class HttpServer:
 
     async def _answer(self, request: web.BaseRequest) -> web.Response:
         """Handles a request whose header has arrived. Raises nothing."""
+        if (guest := self._guests.get(request.headers.get("host", ""))) is not None:
+            self._arrived(cast(Connection, request.protocol))
+            return await guest._answer(request)
         try:
             body = await self._receive(request)
             self._arrived(cast(Connection, request.protocol))
@@ -319,11 +331,11 @@ class HttpServer:
     def _verify(self, request: web.BaseRequest, body: bytes) -> VerifiedRequest:
         """Checks a complete request's signature, time and nonce, and its sender's rate limit. Returns the sender."""
         now = self._clock()
-        authority, path = _target(request)
+        host, path = _target(request)
         sender = verify_request(
             request.headers,
             method=request.method,
-            authority=authority,
+            authority=host,
             path=path,
             body=body,
             recipient=self._key.peer_id,

@@ -7,7 +7,7 @@ import resource
 
 import pytest
 
-from network.http.wire import ADA, BEN, Place, answer_of, client, clock, faking, until, usual
+from network.http.wire import ADA, BEN, EVE, Place, answer_of, client, clock, faking, listening, until, usual
 from p2p_labeldp.errors import ConfigurationError, DeadlineExceeded, PeerUnreachable
 from p2p_labeldp.network.http import HttpClient, HttpServer
 
@@ -128,3 +128,14 @@ async def test_proxies_of_the_environment_and_cookies_are_ignored(monkeypatch):
 def test_a_client_without_connections_is_refused():
     with pytest.raises(ConfigurationError, match="max_connections: 0 given"):
         HttpClient(max_connections=0)
+
+
+async def test_a_server_behind_a_gateway_replies_with_its_own_key_until_it_closes():
+    eve, guest = Place(EVE.peer_id, "127.9.0.2", 7741), HttpServer(EVE, lambda *_: b"eve", wall_clock=clock)
+    async with listening() as (gateway, ben):
+        guest.start_behind(gateway, eve.host, eve.port)
+        async with client(gateways={eve[1:]: ben[1:]}) as c:
+            assert [await c.post(ADA, to, b"ab", timeout=120) for to in (eve, ben)] == [b"eve", b"ba"]
+            await guest.close()
+            with pytest.raises(PeerUnreachable):
+                await c.post(ADA, eve, b"ab", timeout=120)
