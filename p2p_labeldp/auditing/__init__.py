@@ -1,10 +1,13 @@
-"""Lower bounds on epsilon from observed rounds, and tests of the reports' distribution.
+"""Lower bounds and estimates of epsilon from observed rounds, and tests of the reports' distribution.
 
 This package never imports ``accounting``: an audit that used the accountant it checks would prove nothing.
 
 audit              one audit: lower bound and verdict
 lower_bound        Clopper-Pearson bounds on epsilon; ``LowerBound`` is a type of its own, never printed as
                    a guarantee
+estimate           measured epsilon with a confidence interval, from one of the next two
+umbrella           umbrella sampling over a mechanism's random draws, which ``tape`` records and replays
+flip_rate          the flip rate of real peers, and the epsilon that follows from it
 distinguisher      expected distributions, and the event that best separates two neighbouring data sets
 observations       rounds as arrays, and the interface of engines for audits
 transcripts        rounds from the events of any engine

@@ -18,6 +18,7 @@ only.
 
 from __future__ import annotations
 
+import itertools
 import math
 from dataclasses import dataclass
 from enum import StrEnum
@@ -196,6 +197,35 @@ def best_event(
             probability=float(p[t]),
             probability_neighbour=float(q[t]),
             expected_epsilon_lower=max(0.0, float(expected[t])),
+        )
+        events.append(event)
+    return max(events, key=lambda event: event.expected_epsilon_lower)
+
+
+def expected_attack(*, cluster_size: int, flip_probability: float, delta: float) -> TailEvent:
+    """Returns the pair of data sets and the event with the largest privacy loss at ``delta``, for two classes.
+
+    Its ``expected_epsilon_lower`` is the bound after infinitely many rounds, which is the exact epsilon. Above 32
+    members only pairs with up to 9 ones are searched: the worst pair had at most 3 in every case that was computed.
+    """
+    pairs = cluster_size // 2 + 1 if cluster_size <= 32 else 9
+    laws = [
+        ones_distribution(cluster_size=cluster_size, ones=k, flip_probability=flip_probability)
+        for k in range(pairs + 1)
+    ]
+    events = []
+    for k, side in itertools.product(range(pairs), Direction):
+        p, q = (tail_probabilities(law, side) for law in laws[k : k + 2][:: 1 if side is Direction.ADD else -1])
+        with np.errstate(all="ignore"):
+            losses = np.where(p > delta, np.log((p - delta) / q), -np.inf)
+        t = int(losses.argmax())
+        event = TailEvent(
+            ones=k,
+            direction=side,
+            threshold=t,
+            probability=float(p[t]),
+            probability_neighbour=float(q[t]),
+            expected_epsilon_lower=max(0.0, float(losses[t])),
         )
         events.append(event)
     return max(events, key=lambda event: event.expected_epsilon_lower)

@@ -1,25 +1,27 @@
-"""``audit``: measures a lower bound on epsilon from many rounds."""
+"""``audit``: measures epsilon of one cluster, and checks the implementation."""
 
 from __future__ import annotations
 
 import sys
-import time
-from collections.abc import Callable
-from typing import Annotated
+from dataclasses import asdict
+from typing import Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
+from p2p_labeldp.cli.options.measuring import Steps, progress_lines
 from p2p_labeldp.cli.output.answers import Json, answer, refusing
 from p2p_labeldp.errors import ConfigurationError
 
-HELP = """Measure a lower bound on epsilon.
+HELP = """Measure epsilon of one cluster, and check the implementation.
 
-Runs many rounds of one cluster and also checks that the reports have the stated distribution. In half of the rounds no
-member has label 1, in the other half one member has it. Delta is 1/s^2 unless given. The exit status is 0 even if the
-verdict is `fail`.
+Shows the measured epsilon with a confidence interval, the exact value, and a lower bound from plain rounds. In half of
+these no member has label 1, in the other half one member has it. Delta is 1/s^2 unless given. The verdict is `fail` if
+the reports do not have the stated distribution, or if the measured epsilon is far above the exact one.
 
-The population engine runs the rounds unless --engine is given. With processes or virtual, communicating peers run them:
-each round has as many clusters as --peers allows, and in a third of the clusters all members have label 1.
+The population engine runs the rounds, and umbrella sampling over its random draws gives the interval. With --engine
+processes or virtual, communicating peers run them, and the interval is computed from their flip rate. Each round then
+has as many clusters as --peers allows, and in a third of the clusters all members have label 1.
 
 --mechanism audits your own mechanism: an object with `classes` and `sample(labels, rng)`, or a function or class that
 returns one. `labels` and the result have the shape (rounds, members). The audit first tests the requirements for all
@@ -38,17 +40,20 @@ Examples:
 """
 
 ENGINES = ("population", "virtual", "processes")
-SECONDS_BETWEEN_LINES = 5.0
 
 
 def command(
-    cluster_size: Annotated[int, typer.Option(metavar="S", help="Number of members, 1 to 20,000.")],
-    trials: Annotated[int, typer.Option(metavar="N", help="Number of rounds, 2 to 10^8.")],
+    cluster_size: Annotated[int, typer.Option(metavar="S", help="Number of members, 1 to 20,000.")] = 64,
+    trials: Annotated[
+        int | None,
+        typer.Option(metavar="N", help="Plain rounds, 2 to 10^8. Default: 100,000; with peers, those of one round."),
+    ] = None,
     flip: Annotated[
-        float | None, typer.Option(metavar="F", help="Flip probability, 0 to 1/2. Required without --mechanism.")
+        float | None,
+        typer.Option(metavar="F", help="Flip probability, 0 to 1/2. Default: 0.1, or that of --mechanism."),
     ] = None,
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
-    confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of the bound, between 0 and 1.")] = 0.99,
+    confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of interval and bound.")] = 0.99,
     seed: Annotated[int, typer.Option(metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")] = 0,
     engine: Annotated[
         str,
@@ -68,6 +73,10 @@ def command(
         list[str] | None,
         typer.Option("--set", metavar="KEY=VALUE", help="network.clock, conditions.message_loss or conditions.delay."),
     ] = None,
+    steps: Steps = 300_000,
+    exit_status: Annotated[
+        bool, typer.Option("--exit-status", help="Exit with status 1 if the verdict is fail.")
+    ] = False,
 ) -> None:
     """Runs ``p2p-labeldp audit``, which ``HELP`` describes."""
     if engine not in ENGINES:
@@ -82,18 +91,18 @@ def command(
     with refusing():
         if engine == "processes":
             check_system()
-        check_audited_rounds(cluster_size, trials)
+        check_audited_rounds(cluster_size, 2 if trials is None else trials)
 
-    from p2p_labeldp.engines import peer_source, population_source
+    from p2p_labeldp.engines import peer_source
     from p2p_labeldp.studies.audits import audit
 
     def playing(number: int, of: int) -> None:
         print(f"round {number} of {of} begins", file=sys.stderr, flush=True)
 
-    with refusing(mechanism="--mechanism", honest="--honest"):
+    given: dict[str, Any] = {} if trials is None else {"trials": trials}
+    with refusing(mechanism="--mechanism", honest="--honest", steps="--steps"):
         found = audit(
             cluster_size=cluster_size,
-            trials=trials,
             flip_probability=flip,
             delta=delta,
             confidence=confidence,
@@ -105,17 +114,22 @@ def command(
             honest=honest,
             clock=clock,
             conditions=conditions,
-            on_rounds=population_source.unwatched if quiet else _progress(trials),
+            steps=steps,
+            progress=progress_lines(quiet),
             on_round=peer_source.unwatched if quiet else playing,
+            **given,
         )
-    names = ("epsilon_lower", "confidence", "delta", "conformance", "verdict", "contract")
-    record = {name: value for name in names if (value := getattr(found, name)) is not None}
+    record = {name: value for name, value in asdict(found).items() if name not in ("threshold", "failed")}
+    if found.contract is None:
+        del record["contract"]
     if as_json:
         answer(record, as_json=True)
-        return
-    from p2p_labeldp.reports.terminal import answers
+    else:
+        from p2p_labeldp.reports.terminal import answers
 
-    answer(record, *answers.audited(record, failed=list(found.failed), threshold=found.threshold), as_json=False)
+        answer(record, *answers.audited(record, failed=list(found.failed), threshold=found.threshold), as_json=False)
+    if exit_status and found.verdict == "fail":
+        raise typer.Exit(1)
 
 
 def _settings(overrides: list[str]) -> tuple[str, dict[str, float]]:
@@ -129,17 +143,3 @@ def _settings(overrides: list[str]) -> tuple[str, dict[str, float]]:
             )
     chosen = config.load("breast-cancer", overrides)
     return chosen.network.clock, config.written(chosen.conditions)
-
-
-def _progress(trials: int, clock: Callable[[], float] = time.monotonic) -> Callable[[int], None]:
-    """Returns a callback that prints the number of finished rounds to stderr, every few seconds."""
-    done, printed_at = 0, clock()
-
-    def drawn(rounds: int) -> None:
-        nonlocal done, printed_at
-        done += rounds
-        if (now := clock()) - printed_at >= SECONDS_BETWEEN_LINES:
-            printed_at = now
-            print(f"{done:,} of {trials:,} rounds done", file=sys.stderr, flush=True)
-
-    return drawn

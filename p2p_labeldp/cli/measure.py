@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import csv
 import json
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
+from msgspec.structs import asdict
 
 from p2p_labeldp.cli.options.data_source import Overrides
+from p2p_labeldp.cli.options.measuring import Steps, progress_lines
 from p2p_labeldp.cli.output.answers import refusing
 from p2p_labeldp.errors import ConfigurationError
 
@@ -22,26 +23,27 @@ HELP = """Measure privacy and accuracy for several cluster sizes.
 \b
 The result has for each size
   - the exact epsilon at delta = 1/size^2 against the learner
-  - epsilon against the learner and 1 member that follows the protocol
-  - for comparison: the local epsilon, epsilon with a trusted shuffler, and
-    the paper's order of magnitude
-  - a lower bound on epsilon, measured in many rounds, and whether the
-    reports have the stated distribution
+  - the measured epsilon with a confidence interval; it is no guarantee
+  - a lower bound from plain rounds, and whether the reports have the
+    stated distribution
+  - for comparison: epsilon with a trusted shuffler, with 1 colluder, the
+    local epsilon, and the paper's order of magnitude
   - the accuracy of models trained on the configuration's data, in clusters
     of at least this size
 
-The population engine runs the rounds: a million take seconds. With --engine processes or virtual, communicating peers
-run them, with as many clusters per round as --peers allows. --mechanism measures your own mechanism. It must have
-classes = 2, a flip_probability and sample(labels, rng).
+The population engine runs the rounds, and umbrella sampling over its random draws gives the interval. With --engine
+processes or virtual, communicating peers run them, with as many clusters per round as --peers allows; the interval is
+then computed from their flip rate. --mechanism measures your own mechanism. It must have classes = 2, a
+flip_probability and sample(labels, rng).
 
 The directory DIR gets measure.jsonl, measure.csv and the figure as measure.png, .svg and .pdf. After an interruption,
-start the same command again: it skips the sizes that measure.jsonl has for the same configuration, seed and trials.
+start the same command again: it skips the sizes that measure.jsonl has for the same settings.
 
 Examples:
 
 \b
-    p2p-labeldp measure breast-cancer --out measured --sizes 8,16,32,64
-    p2p-labeldp measure digits --set mechanism.flip_probability=0.1 --jobs 2 --out measured
+    p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes
+    p2p-labeldp measure digits --sizes 8,16,32,64 --jobs 2 --out measured
     p2p-labeldp measure --engine processes --sizes 8,16 --peers 128 --out real
     p2p-labeldp measure --mechanism mine.py:Resampling --sizes 8,16 --trials 100000 --out mine
 """
@@ -51,18 +53,26 @@ COLUMNS = {
     "size": "cluster_size",
     "flip": "flip_probability",
     "delta": "delta",
-    "measured": "epsilon_lower",
+    "measured": "epsilon_measured",
+    "interval": "interval",
     "exact": "epsilon",
+    "at least": "epsilon_lower",
+    "conforms": "verdict",
+    "accuracy": "accuracy",
+    "non-private": "accuracy_non_private",
+}
+_COMPARED = {
+    "size": "cluster_size",
     "shuffle": "shuffle_epsilon",
     "1 colluder": "mate_epsilon",
     "at delta": "mate_delta",
     "local": "local_epsilon",
     "paper ~": "paper_epsilon",
     "trials": "trials",
-    "conforms": "verdict",
-    "accuracy": "accuracy",
-    "non-private": "accuracy_non_private",
 }
+_TARGET = """\
+each size has the flips that epsilon {:g} needs; to see epsilon fall with the size, fix the flip probability:
+    p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes"""
 
 
 def command(
@@ -77,7 +87,7 @@ def command(
         typer.Option(
             "--trials",
             metavar="N",
-            help="Rounds of a cluster for each measured bound. Default: 1,000,000; with peers, those of one round.",
+            help="Plain rounds of a cluster for each lower bound. Default: 1,000,000; with peers, those of one round.",
         ),
     ] = None,
     engine: Annotated[
@@ -95,7 +105,7 @@ def command(
     ] = None,
     seed: Annotated[int, typer.Option("--seed", metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")] = 0,
     confidence: Annotated[
-        float, typer.Option("--confidence", metavar="C", help="Confidence of each measured bound.")
+        float, typer.Option("--confidence", metavar="C", help="Confidence of each interval and lower bound.")
     ] = 0.99,
     jobs: Annotated[
         int, typer.Option("--jobs", metavar="N", help="Sizes measured at the same time, each in a process.")
@@ -105,6 +115,7 @@ def command(
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the rows as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    steps: Steps = 300_000,
 ) -> None:
     """Runs ``p2p-labeldp measure``, which ``HELP`` describes."""
     from p2p_labeldp import config
@@ -113,12 +124,13 @@ def command(
     wanted = _parsed(sizes)
 
     from p2p_labeldp.engines.peer_source import PEERS
-    from p2p_labeldp.studies.measuring import Question, check, saved_rows, sweep
+    from p2p_labeldp.reports import measurements
+    from p2p_labeldp.studies.measuring import Question, check, result_files, saved_rows, sweep
     from p2p_labeldp.studies.measuring.row import plain
 
     if peers is not None and engine == "population":
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
-    with refusing():
+    with refusing(steps="--steps"):
         question = Question(
             config=chosen,
             trials=trials,
@@ -127,6 +139,7 @@ def command(
             engine=engine,
             peers=PEERS if peers is None else peers,
             mechanism=mechanism,
+            steps=steps,
         )
         check(question, sizes=wanted, jobs=jobs, dask=dask)
     directory = Path(out)
@@ -141,7 +154,7 @@ def command(
         def on_row(row: Row) -> None:
             nonlocal done
             done += 1
-            say(f"{done} of {count} sizes: epsilon of {row.cluster_size} is at least {_down(row.epsilon_lower)}")
+            say(f"{done} of {count} sizes done; size {row.cluster_size}: {measurements.measured(plain(row))}")
 
         def playing(number: int, of: int) -> None:
             say(f"round {number} of {of} begins")
@@ -149,15 +162,25 @@ def command(
         again = f", {', '.join(map(str, known))} measured already" if known else ""
         say(f"sizes: {count}, {_trials_text(question, wanted)}{again}")
 
-        found = sweep(question, sizes=wanted, kept=rows, jobs=jobs, dask=dask, on_row=on_row, playing=playing)
-        _write_csv(found, directory)
-        _draw(found, directory)
+        found = sweep(
+            question,
+            sizes=wanted,
+            kept=rows,
+            jobs=jobs,
+            dask=dask,
+            on_row=on_row,
+            playing=playing,
+            progress=progress_lines(quiet),
+        )
+        result_files.write(found, directory)
     if as_json:
         typer.echo(json.dumps({"rows": [plain(row) for row in found]}, allow_nan=False))
     else:
         runs = f"{engine} engine" if mechanism is None else mechanism
         about = f"{configuration}, {runs}, {_trials_text(question, wanted)}, confidence {confidence:g}, seed {seed}"
-        typer.echo(_table(found, about))
+        typer.echo("\n\n".join([about, _table(found, COLUMNS), _table(found, _COMPARED), "\n".join(_notes(found))]))
+        if chosen.mechanism.flip_probability is None and mechanism is None:
+            typer.echo(_TARGET.format(chosen.mechanism.target_epsilon))
 
 
 def _trials_text(question: Question, sizes: Sequence[int]) -> str:
@@ -175,22 +198,36 @@ def _parsed(sizes: str) -> list[int]:
         ) from exc
 
 
-def _table(rows: Sequence[Row], title: str) -> str:
+def _table(rows: Sequence[Row], columns: Mapping[str, str]) -> str:
     """Returns the table with right-aligned columns. Upper bounds are rounded up, lower bounds down."""
-    lines = [list(COLUMNS), *([_cell(row, name) for name in COLUMNS.values()] for row in rows)]
-    widths = [max(len(line[column]) for line in lines) for column in range(len(COLUMNS))]
-    body = ["  ".join(cell.rjust(width) for cell, width in zip(line, widths, strict=True)) for line in lines]
-    notes = [
-        "epsilon of one label against the learner; 'measured' is a lower bound, 'paper' an order of magnitude",
-        "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds",
-    ]
-    return "\n".join([title, "", *body, "", *notes])
+    from p2p_labeldp.reports.measurements import percent
+
+    heads = [f"{percent(rows[0].confidence)} {head}" if head == "interval" else head for head in columns]
+    lines = [heads, *([_cell(row, name) for name in columns.values()] for row in rows)]
+    widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
+    return "\n".join("  ".join(cell.rjust(width) for cell, width in zip(line, widths, strict=True)) for line in lines)
+
+
+def _notes(rows: Sequence[Row]) -> Iterator[str]:
+    from p2p_labeldp.reports import measurements
+
+    yield from (f"measured: {text}" for name, text in measurements.METHODS.items() if name in {r.method for r in rows})
+    yield "at least: lower bound from plain rounds; it assumes only that rounds are independent"
+    yield "epsilon is that of one label against the learner; 'paper' is an order of magnitude"
+    yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
+    for reason in dict.fromkeys(row.no_interval for row in rows if row.no_interval):
+        sizes = ", ".join(str(row.cluster_size) for row in rows if row.no_interval == reason)
+        yield f"size {sizes}: no interval: {reason}"
+    for row in rows:
+        if contradiction := measurements.contradiction(asdict(row)):
+            yield f"size {row.cluster_size}: {contradiction}"
 
 
 def _cell(row: Row, name: str) -> str:
-    from p2p_labeldp.reports.rounding import digits_up, places_up
+    from p2p_labeldp.reports.measurements import interval
+    from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
 
-    value = getattr(row, name)
+    value = interval(asdict(row)) if name == "interval" else getattr(row, name)
     if value is None:
         return "none"
     if isinstance(value, str | int):
@@ -200,45 +237,5 @@ def _cell(row: Row, name: str) -> str:
     if name == "flip_probability":
         return f"{value:.5g}"
     if name == "epsilon_lower":
-        return _down(value)
-    return f"{value:.3f}" if name.startswith("accuracy") else places_up(value)
-
-
-def _down(value: float) -> str:
-    """Formats a lower bound with three decimals, rounded down."""
-    return f"{int(value * 1000) / 1000:.3f}"
-
-
-def _write_csv(rows: Sequence[Row], directory: Path) -> None:
-    from p2p_labeldp.studies.measuring.row import plain
-
-    partial = directory / ".measure.csv.partial"
-    with partial.open("w", encoding="utf-8", newline="") as file:
-        writer = csv.DictWriter(file, list(plain(rows[0])), lineterminator="\n")
-        writer.writeheader()
-        writer.writerows(plain(row) for row in rows)
-    partial.replace(directory / "measure.csv")
-
-
-def _draw(rows: Sequence[Row], directory: Path) -> None:
-    from p2p_labeldp.reports import plots
-
-    bands = [
-        plots.Band(
-            cluster_size=row.cluster_size,
-            measured=row.epsilon_lower,
-            exact=row.epsilon,
-            shuffle=row.shuffle_epsilon,
-            local=row.local_epsilon,
-            accuracy=row.accuracy,
-            accuracy_non_private=row.accuracy_non_private,
-        )
-        for row in rows
-    ]
-    trials = sorted({row.trials for row in rows})
-    rounds = f"{trials[0]:,}" if len(trials) == 1 else f"{trials[0]:,} to {trials[-1]:,}"
-    title = (
-        rf"$\varepsilon$ at $\delta = 1/s^2$ against the learner: measured ({rows[0].confidence:.4g} confidence,"
-        f" {rounds} rounds) and exact"
-    )
-    plots.save(plots.bands_against_size(bands, title=title), directory / "measure")
+        return places_down(value)
+    return f"{value:.3f}" if name.startswith(("accuracy", "epsilon_measured")) else places_up(value)

@@ -68,8 +68,7 @@ def command(
 
 def _measured(directory: Path, config_hash: str) -> Sequence[Band]:
     """Returns the epsilons that ``measure`` saved in a run's directory for the run's configuration."""
-    from p2p_labeldp.reports.plots import Band
-    from p2p_labeldp.studies.measuring import saved_rows
+    from p2p_labeldp.studies.measuring import result_files, saved_rows
     from p2p_labeldp.studies.measuring.row import from_line
 
     try:
@@ -77,17 +76,8 @@ def _measured(directory: Path, config_hash: str) -> Sequence[Band]:
     except FileNotFoundError:
         return []
     whole = content[: content.rfind(b"\n") + 1]  # without a line that is still being written
-    return [
-        Band(
-            cluster_size=row.cluster_size,
-            measured=row.epsilon_lower,
-            exact=row.epsilon,
-            shuffle=row.shuffle_epsilon,
-            local=row.local_epsilon,
-        )
-        for row in map(from_line, whole.splitlines())
-        if row.config_hash == config_hash and not row.mechanism
-    ]
+    rows = map(from_line, whole.splitlines())
+    return [result_files.band(row) for row in rows if row.config_hash == config_hash and not row.mechanism]
 
 
 def _write(target: Path, text: str) -> None:

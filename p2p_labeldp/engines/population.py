@@ -10,8 +10,9 @@ Peers have the indices 0 .. n - 1. Peer i uses the same 64-bit random numbers, o
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import lru_cache, partial
 from typing import Any
 
 import numpy as np
@@ -29,6 +30,7 @@ CHUNK = 1 << 14
 start of the generator (9 us) hardly counts."""
 
 Labels = npt.NDArray[np.integer[Any]]
+_Words = npt.NDArray[np.uint64]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -103,8 +105,15 @@ def play(
         if not size:
             continue
         own = words[members]
-        flipped[members] = randomized_response.flip_all(true[members], own[:, FLIP_WORD], threshold, num_classes)
-        mates[members] = members[_chosen(own[:, MATE_WORD], size, exchange)]
+        flipped[members], chosen, _ = flip_and_select(
+            true[members],
+            partial(_words_of, own),
+            size=size,
+            threshold=threshold,
+            exchange=exchange,
+            num_classes=num_classes,
+        )
+        mates[members] = members[chosen]
     return Round(clusters=cluster.astype(np.int64), flipped=flipped, mates=mates, reports=flipped[mates])
 
 
@@ -155,6 +164,49 @@ def count_ones(
     return _stream(true, threshold, clusters, first_cluster, seed, round_number, exchange)
 
 
+def flip_and_select(
+    labels: npt.NDArray[np.uint8],
+    words: Callable[[slice], tuple[_Words, _Words]],
+    *,
+    size: int,
+    threshold: int,
+    exchange: str = "resample",
+    num_classes: int = 2,
+) -> tuple[npt.NDArray[np.uint8], npt.NDArray[np.int64], npt.NDArray[np.uint8]]:
+    """Returns the flipped labels, selected members and reports of consecutive clusters of one size.
+
+    This is the whole mechanism. Runs, audits and umbrella sampling all call it, so they test the same code.
+
+    Args:
+        labels: True labels, shape (n,), or (sets, n) for several data sets that share all random choices.
+        words: Returns the words that decide the flips and the selections of a slice of at most ``CHUNK`` peers.
+        size: Number of members of each cluster.
+        threshold: From ``flip_threshold``.
+        exchange: ``resample`` or ``permute``.
+        num_classes: K, the number of classes.
+    """
+    peers = labels.shape[-1]
+    flipped, chosen = np.empty_like(labels), np.empty(peers, dtype=np.uint64)
+    for at in range(0, peers, CHUNK):
+        part = slice(at, min(at + CHUNK, peers))
+        flips, choices = words(part)
+        flipped[..., part] = randomized_response.flip_all(labels[..., part], flips, threshold, num_classes)
+        chosen[part] = resampling.mate_indices(choices, size) if exchange == "resample" else choices
+    mates = chosen.view(np.int64) if exchange == "resample" else chosen.reshape(-1, size).argsort(kind="stable").ravel()
+    if peers > size:
+        mates += _first_members(peers, size)
+    return flipped, mates, flipped.take(mates, axis=-1)
+
+
+@lru_cache(maxsize=1)
+def _first_members(peers: int, size: int) -> npt.NDArray[np.int32]:
+    return np.repeat(np.arange(0, peers, size, dtype=np.int32), size)
+
+
+def _words_of(words: _Words, part: slice) -> tuple[_Words, _Words]:
+    return words[part, FLIP_WORD], words[part, MATE_WORD]
+
+
 def _stream(
     labels: npt.NDArray[np.uint8],
     threshold: int,
@@ -166,37 +218,19 @@ def _stream(
 ) -> Iterator[npt.NDArray[np.int64]]:
     size = labels.shape[-1]
     per_block = max(1, CHUNK // size)
-    flipped = np.empty(per_block * size, dtype=np.uint8)
-    mates = np.empty(per_block * size, dtype=np.int64)
-    first_member = (
-        np.repeat(np.arange(per_block, dtype=np.int64) * size, size) if per_block > 1 else np.zeros(1, dtype=np.int64)
-    )
     tiled = np.tile(labels, per_block) if labels.ndim == 1 else None
+
+    def words(first: int, part: slice) -> tuple[_Words, _Words]:
+        drawn = randomness.bulk_label_words(seed, first + part.start, part.stop - part.start, round_number)
+        return _words_of(drawn, slice(None))
+
     for start in range(0, clusters, per_block):
         block = min(per_block, clusters - start)
-        rows = block * size
-        true = tiled if tiled is not None else labels[start : start + block].reshape(-1)
-        for at in range(0, rows, CHUNK):  # more than one chunk only if a single cluster is larger
-            part = slice(at, min(at + CHUNK, rows))
-            count = part.stop - part.start
-            words = randomness.bulk_label_words(seed, (first_cluster + start) * size + at, count, round_number)
-            flipped[part] = randomized_response.flip_all(true[part], words[:, FLIP_WORD], threshold)
-            if exchange == "resample":
-                mates[part] = resampling.mate_indices(words[:, MATE_WORD], size)
-        if exchange == "resample":
-            if per_block > 1:
-                mates[:rows] += first_member[:rows]
-            reports = flipped.take(mates[:rows])
-        else:
-            reports = flipped[:rows]
+        true = tiled[: block * size] if tiled is not None else labels[start : start + block].reshape(-1)
+        own = partial(words, (first_cluster + start) * size)
+        reports = flip_and_select(true, own, size=size, threshold=threshold, exchange=exchange)[2]
         # einsum is faster than `sum` for many short rows
         yield np.einsum("cs->c", reports.reshape(block, size).astype(np.int32)).astype(np.int64)
-
-
-def _chosen(words: npt.NDArray[np.uint64], size: int, exchange: str) -> npt.NDArray[Any]:
-    if exchange == "permute":
-        return np.argsort(words, kind="stable")
-    return resampling.mate_indices(words, size)
 
 
 def _check_exchange(exchange: str) -> None:

@@ -12,6 +12,7 @@ import numpy.typing as npt
 from p2p_labeldp.auditing import Rounds
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms import randomized_response
 
 MAX_ROUNDS = 10**8
 """Maximum number of rounds in one draw, so that their counts of 8 bytes each stay below a gigabyte."""
@@ -28,6 +29,7 @@ class PopulationSource:
     """Runs one cluster as often as an audit needs. Each call has its own round number, and so its own random choices.
 
     Within a call, repetition c uses the random numbers of peers c s to c s + s - 1, so repetitions are independent.
+    The object is also a ``Mechanism``, for umbrella sampling.
 
     Args:
         cluster_size: Number of members, s.
@@ -45,6 +47,20 @@ class PopulationSource:
     first_round: int = 0
     drawn: Callable[[int], None] = unwatched
     _draws: int = field(default=0, init=False)
+    classes: int = field(default=2, init=False)
+    takes_stacks: bool = field(default=True, init=False)
+
+    def sample(self, labels: Array, rng: np.random.Generator) -> Array:
+        """Returns the reports for labels of shape (rows, s), or (sets, rows, s) for data sets that share all draws."""
+        flips, choices = (rng.integers(0, 2**64, size=labels.shape[-2:], dtype=np.uint64).ravel() for _ in range(2))
+        _, _, reports = population.flip_and_select(
+            labels.reshape(-1, flips.size).astype(np.uint8, copy=False),
+            lambda part: (flips[part], choices[part]),
+            size=self.cluster_size,
+            threshold=randomized_response.flip_threshold(self.flip_probability),
+            exchange=self.exchange,
+        )
+        return reports.reshape(labels.shape)
 
     def draw_ones(self, *, ones: int, rounds: int) -> Array:
         """Runs new rounds in which the first ``ones`` members have label 1. Returns the number of reports of label 1 in

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+
 FORMATS = ("png", "svg", "pdf")
 _STYLE: Any = {
     "font.size": 9,
@@ -26,6 +28,7 @@ _STYLE: Any = {
 }
 _WITHOUT_DATE: dict[str, dict[str, Any]] = {"png": {}, "svg": {"Date": None}, "pdf": {"CreationDate": None}}
 BAND, SHUFFLE, LOCAL, MODEL = "tab:blue", "tab:orange", "0.35", "tab:green"
+_POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,6 +43,8 @@ class Band:
         local: Local epsilon.
         accuracy: Accuracy of models trained on reports, if there are any.
         accuracy_non_private: Accuracy of models trained on true labels, if there are any.
+        estimate: Lower end, estimate and upper end of the measured epsilon, if there is an interval.
+        flip_probability: Flip probability of this size.
     """
 
     cluster_size: int
@@ -49,12 +54,15 @@ class Band:
     local: float
     accuracy: float | None = None
     accuracy_non_private: float | None = None
+    estimate: tuple[float, float, float] | None = None
+    flip_probability: float | None = None
 
 
 def bands_against_size(bands: Sequence[Band], *, title: str) -> Any:
     """Draws epsilon by cluster size, and accuracy next to it if there is any.
 
-    Measured and exact epsilon are the edges of a band; the shuffler's and the local epsilon are lines.
+    Exact epsilons are lines, measured ones points with error bars, and lower bounds triangles. A strip below enlarges
+    the error bars. If the flip probability depends on the size, it gets a panel too.
 
     Args:
         bands: Values in the order of their cluster sizes. Infinite epsilons are left out.
@@ -67,17 +75,34 @@ def bands_against_size(bands: Sequence[Band], *, title: str) -> Any:
     from matplotlib.figure import Figure
 
     modelled = [band for band in bands if band.accuracy is not None]
+    finite = [band for band in bands if math.isfinite(band.exact)]
+    estimated = [band for band in finite if band.estimate and band.exact > 0]
+    panels = (
+        ["epsilon"] + ["flip"] * (len({band.flip_probability for band in bands}) > 1) + ["accuracy"] * bool(modelled)
+    )
+    mosaic: Any = [panels, ["ratio" if estimated else "epsilon", *panels[1:]]]
     with matplotlib.rc_context(_STYLE):
-        figure = Figure(figsize=(7.0 if modelled else 4.6, 3.6), layout="constrained")
-        axes = figure.subplots(1, 2 if modelled else 1, squeeze=False)[0]
-        _draw_epsilons(axes[0], [band for band in bands if math.isfinite(band.exact)])
+        figure = Figure(figsize=(2.4 + 2.8 * len(panels), 4.2), layout="constrained")
+        axes = figure.subplot_mosaic(mosaic, height_ratios=(3, 1), sharex=True)
+        _draw_epsilons(axes["epsilon"], finite)
+        if estimated:
+            axes["ratio"].axhline(1, color=BAND)
+            _draw_estimates(axes["ratio"], estimated, [band.exact for band in estimated])
+            axes["ratio"].set(ylabel="measured / exact")
+        if "flip" in axes:
+            flips = [band.flip_probability for band in bands]
+            axes["flip"].plot([band.cluster_size for band in bands], flips, "o-", color="tab:purple", markersize=4)
+            axes["flip"].set(ylabel="flip probability $f$ that meets the target", ylim=(0, None))
         if modelled:
-            _draw_accuracy(axes[1], modelled)
+            _draw_accuracy(axes["accuracy"], modelled)
+        for name in mosaic[1]:
+            axes[name].set(xscale="log", xlabel="cluster size $s$")
+            _sizes_as_ticks(axes[name], [band.cluster_size for band in bands])
         figure.suptitle(title, fontsize=9)
         # below the axes, because curves can be anywhere inside
-        handles = [handle for axis in axes for handle in axis.get_legend_handles_labels()[0]]
+        handles = [handle for name in panels for handle in axes[name].get_legend_handles_labels()[0]]
         if handles:
-            figure.legend(handles=handles, loc="outside lower center", ncols=3 if modelled else 2)
+            figure.legend(handles=handles, loc="outside lower center", ncols=min(4, 2 * len(panels)))
     return figure
 
 
@@ -123,17 +148,27 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band]) -> None:
         axis.text(0.5, 0.5, r"no flips: $\varepsilon$ is infinite", transform=axis.transAxes, ha="center")
         return
     sizes = [band.cluster_size for band in bands]
-    measured, exact = [band.measured for band in bands], [band.exact for band in bands]
+    exact = [band.exact for band in bands]
     axis.plot(sizes, [band.local for band in bands], "--", color=LOCAL, label=r"local, $\ln((1-f)/f)$")
+    axis.plot(sizes, [band.shuffle for band in bands], "-.", color=SHUFFLE, label="trusted shuffler, exact")
+    axis.plot(sizes, exact, "-" if len(sizes) > 1 else "_", color=BAND, markersize=14, label="resampling, exact")
+    lower = [band.measured or math.nan for band in bands]
     axis.plot(
-        sizes, [band.shuffle for band in bands], "s-", color=SHUFFLE, markersize=3.5, label="trusted shuffler, exact"
+        sizes, lower, "^", color=BAND, markersize=4.5, markerfacecolor="white", label="at least, from plain rounds"
     )
-    axis.fill_between(sizes, measured, exact, color=BAND, alpha=0.2, linewidth=0)
-    axis.plot(sizes, exact, "v-", color=BAND, markersize=4.5, label="resampling, exact")
-    axis.plot(sizes, measured, "^-", color=BAND, markersize=4.5, markerfacecolor="white", label="resampling, measured")
-    axis.set(xscale="log", xlabel="cluster size $s$", ylabel=r"$\varepsilon$ of one label")
-    axis.set_ylim(0, None)
-    _sizes_as_ticks(axis, sizes)
+    if estimated := [band for band in bands if band.estimate]:
+        _draw_estimates(axis, estimated, [1] * len(estimated)).set_label("resampling, measured")
+    axis.set(ylabel=r"$\varepsilon$ of one label")
+    if min(exact) > 0:
+        axis.set_yscale("log", subs=(2, 5))
+        axis.set_ylim(min(exact) / 2, None)  # smaller lower bounds would flatten everything else
+        axis.yaxis.set_major_formatter("{x:g}")
+        axis.yaxis.set_minor_formatter("{x:g}")
+
+
+def _draw_estimates(axis: Any, bands: Sequence[Band], units: Sequence[float]) -> Any:
+    low, middle, high = np.array([band.estimate for band in bands]).T / units
+    return axis.errorbar([band.cluster_size for band in bands], middle, (middle - low, high - middle), **_POINTS)
 
 
 def _draw_accuracy(axis: Any, bands: Sequence[Band]) -> None:
@@ -141,11 +176,10 @@ def _draw_accuracy(axis: Any, bands: Sequence[Band]) -> None:
     private, non_private = [band.accuracy for band in bands], [band.accuracy_non_private for band in bands]
     axis.plot(sizes, non_private, ":", color=MODEL, label="accuracy, trained on true labels")
     axis.plot(sizes, private, "o-", color=MODEL, markersize=4.5, label="accuracy, trained on reports")
-    axis.set(xscale="log", xlabel="smallest cluster size $s$", ylabel="accuracy on held-out rows")
-    _sizes_as_ticks(axis, sizes)
+    axis.set(ylabel="accuracy on held-out rows")
 
 
 def _sizes_as_ticks(axis: Any, sizes: Sequence[int]) -> None:
     if 0 < len(sizes) <= 10:
         axis.set_xticks(sizes, [str(size) for size in sizes], rotation=45 if len(sizes) > 6 else 0)
-        axis.minorticks_off()
+        axis.xaxis.set_ticks([], minor=True)

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import functools
 import inspect
+import json
 import re
 import reprlib
 from collections.abc import Callable, Mapping
 from numbers import Integral, Real
-from typing import ParamSpec, TypeVar
+from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
@@ -38,6 +39,15 @@ ARGUMENTS = {
 
 MAX_AUDITED_SIZE, MAX_TRIALS = 20_000, 10**8
 """Largest cluster size and number of trials of an audit. Its time and memory grow with the square of the size."""
+
+
+class Default(int):
+    """A default value that a function can tell from the same number given by its caller."""
+
+
+def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
+    """Converts values of a configuration, by their keys, to the texts that ``--set`` takes."""
+    return [f"{key}={'none' if value is None else json.dumps(value)}" for key, value in (settings or {}).items()]
 
 
 def check_audited_rounds(cluster_size: int, trials: int) -> None:

@@ -1,7 +1,8 @@
-"""``audit``: a lower bound on epsilon from rounds that really ran, and a check of the implementation."""
+"""``audit``: epsilon as measured on rounds that really ran, and a check of the implementation."""
 
 from __future__ import annotations
 
+import functools
 import itertools
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
@@ -14,8 +15,9 @@ from p2p_labeldp import randomness
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
-from p2p_labeldp.auditing.mechanism import Mechanism, Source, measured_epsilon
+from p2p_labeldp.auditing.mechanism import Mechanism, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count
+from p2p_labeldp.auditing.umbrella import STEPS, check_steps
 from p2p_labeldp.engines import peer_source, population_source
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError
@@ -23,13 +25,17 @@ from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.randomness import ShareWords
-from p2p_labeldp.reports.rounding import digits_up, places_down
-from p2p_labeldp.studies.arguments import check_audited_rounds, conditions_of, own_errors
+from p2p_labeldp.reports import measurements
+from p2p_labeldp.studies.arguments import Default, check_audited_rounds, conditions_of, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
 from p2p_labeldp.studies.measuring import own_mechanism
+from p2p_labeldp.studies.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, audit_cluster, counting, silent
 
 if TYPE_CHECKING:
     import pandas as pd
+
+_TRIALS = Default(100_000)
+_FLIP = 0.1
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -38,13 +44,15 @@ class Audited(Tabular):
 
     Args:
         epsilon_lower: Lower bound on epsilon at ``delta``, which holds with the stated confidence.
-        confidence: Confidence of the lower bound.
+        confidence: Confidence of the lower bound, and of the interval.
         delta: Delta of the lower bound.
-        verdict: ``pass`` or ``fail``: whether the rounds have the distribution that they should have.
+        verdict: ``pass`` or ``fail``: whether the rounds have the distribution and epsilon that they should have.
         conformance: P-value of each test.
         threshold: P-value below which a test fails.
         failed: Names of the tests that failed.
         contract: For a user's mechanism, the result for each requirement that ``auditing.contract`` checks.
+        epsilon: Exact epsilon of resampling at ``delta``, or the epsilon that another mechanism states.
+        epsilon_measured: Estimate of epsilon; not a guarantee. This field and the following are those of ``Row``.
     """
 
     epsilon_lower: float
@@ -55,6 +63,14 @@ class Audited(Tabular):
     threshold: float
     failed: tuple[str, ...]
     contract: dict[str, Any] | None = None
+    epsilon: float | None = None
+    epsilon_measured: float | None = None
+    epsilon_measured_low: float | None = None
+    epsilon_measured_high: float | None = None
+    method: str | None = None
+    steps: int = 0
+    attack: str | None = None
+    no_interval: str | None = "an interval needs resampling with two classes and a flip probability"
 
     def frame(self) -> pd.DataFrame:
         """Returns a data frame with a row for each test."""
@@ -64,17 +80,15 @@ class Audited(Tabular):
 
     def __repr__(self) -> str:
         failed = f": {', '.join(self.failed)}" if self.failed else ""
-        return (
-            f"epsilon is at least {places_down(self.epsilon_lower)} at delta {digits_up(self.delta)}, with confidence"
-            f" {self.confidence:g}\nverdict {self.verdict}{failed}"
-        )
+        lines = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict + failed}
+        return "\n".join(f"{name} {text}" for name, text in lines.items())
 
 
 @own_errors
 def audit(
     *,
-    cluster_size: int,
-    trials: int = 100_000,
+    cluster_size: int = 64,
+    trials: int = _TRIALS,
     flip_probability: float | None = None,
     delta: float | None = None,
     confidence: float = 0.99,
@@ -88,15 +102,17 @@ def audit(
     honest: int | None = None,
     clock: str = "simulated",
     conditions: Mapping[str, float] | None = None,
+    steps: int = STEPS,
+    progress: Callable[[str], None] = silent,
 ) -> Audited:
-    """Runs many rounds of one cluster, bounds epsilon from below, and tests the distribution of the reports.
+    """Runs many rounds of one cluster, measures epsilon, and tests the distribution of the reports.
 
     Args:
         cluster_size: Number of members s, 1 to 20,000.
-        trials: Number of rounds to run, 2 to 10^8.
-        flip_probability: Probability that a member flips its label. Required without ``mechanism``.
+        trials: Number of plain rounds, 2 to 10^8. With real peers the default is those of one round.
+        flip_probability: Probability that a member flips its label. Default: 0.1, or that of ``mechanism``.
         delta: Delta of the lower bound. Default: 1/s^2.
-        confidence: Confidence of the lower bound.
+        confidence: Confidence of the lower bound, and of the interval.
         seed: Seed of all random choices.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256.
@@ -109,12 +125,16 @@ def audit(
             number for which the guarantee holds.
         clock: ``simulated`` or ``real``, for the engine ``processes``.
         conditions: ``message_loss`` and ``delay`` on the virtual engine, as in a configuration.
+        steps: Length of umbrella sampling; 0 turns it off.
+        progress: Gets the state of the work as text, very often.
 
     Raises:
         ConfigurationError: A value is out of range, or the mechanism cannot be used.
     """
     check_audited_rounds(cluster_size, trials)
     check_engine(engine)
+    check_steps(steps)
+    trials = LEAST_TRIALS_OF_PEERS if trials is _TRIALS and engine != "population" else int(trials)
     randomness.check_seed(seed)
     simulated = conditions_of(conditions or {})
     if engine != "virtual":
@@ -122,40 +142,32 @@ def audit(
     if simulated.leaving:
         raise ConfigurationError("given, but an audit needs whole clusters; remove the key", field="conditions.leaving")
     at: dict[str, Any] = {"delta": delta, "confidence": confidence}
+    drawn = counting(trials, progress, on_rounds)
     if mechanism == "masked_counts":
         if engine != "population" or flip_probability is not None:
             raise ConfigurationError("masked_counts takes no engine and no flip probability", field="mechanism")
         planned = MaskedCounts.calibrated(num_classes=2, epsilon=1.0 if epsilon is None else epsilon)
-        draw = _noisy_counts(planned, size=cluster_size, honest=honest, seed=seed, drawn=on_rounds)
+        draw = _noisy_counts(planned, size=cluster_size, honest=honest, seed=seed, drawn=drawn)
         bound = audit_count(draw, trials=trials, delta=delta or 0.0, confidence=confidence)
         failed = ("epsilon",) if bound.epsilon_lower > planned.epsilon else ()
         verdict = "fail" if failed else "pass"
-        return _audited(dict(asdict(bound), conformance={}, threshold=1 - confidence, failed=failed, verdict=verdict))
+        record = dict(asdict(bound), conformance={}, threshold=1 - confidence, failed=failed, verdict=verdict)
+        return _audited(dict(record, epsilon=planned.epsilon))
     for name, value in (("epsilon", epsilon), ("honest", honest)):
         if value is not None:
             raise ConfigurationError(f"{value} given; only the mechanism masked_counts takes it", field=name)
+    resampling = functools.partial(
+        audit_cluster, size=cluster_size, trials=trials, steps=steps, seed=seed, drawn=drawn, progress=progress, **at
+    )
     if mechanism is not None:
         if engine != "population":
             raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")
-        return _of_mechanism(mechanism, cluster_size, trials, flip_probability, seed, at)
-    if flip_probability is None:
-        raise ConfigurationError("missing; give a number from 0 to 0.5", field="flip_probability")
-    flip = check_flip_probability(flip_probability)
+        return _of_mechanism(mechanism, cluster_size, trials, flip_probability, seed, at, resampling)
+    flip = _FLIP if flip_probability is None else check_flip_probability(flip_probability)
     if engine == "population":
         if peers is not None:
             raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
-        source = population_source.PopulationSource(
-            cluster_size=cluster_size, flip_probability=flip, seed=seed, drawn=on_rounds
-        )
-        result = audits.audit(
-            source.draw_ones,
-            cluster_size=cluster_size,
-            flip_probability=flip,
-            trials=trials,
-            draw_rounds=source.draw_rounds,
-            **at,
-        )
-        return _audited(result.record())
+        return _audited(resampling(None, flip=flip)[1])
     network = NetworkSource(
         engine=engine,
         cluster_size=cluster_size,
@@ -166,8 +178,7 @@ def audit(
         clock=clock,
         conditions=simulated,
     )
-    rounds = network.draw_rounds(labels=audits.none_one_or_all(network.whole_rounds(trials), cluster_size))
-    return _audited(audits.audit_of_rounds(rounds, flip_probability=flip, **at).record())
+    return _audited(resampling(network, flip=flip)[1])
 
 
 def _noisy_counts(
@@ -192,7 +203,13 @@ def _noisy_counts(
 
 
 def _of_mechanism(
-    mechanism: Mechanism | str, cluster_size: int, trials: int, flip: float | None, seed: int, at: dict[str, Any]
+    mechanism: Mechanism | str,
+    cluster_size: int,
+    trials: int,
+    flip: float | None,
+    seed: int,
+    at: dict[str, Any],
+    resampling: Callable[..., Any],
 ) -> Audited:
     """Runs the basic checks on a user's mechanism, then audits it, as resampling if it has a flip probability."""
     name = mechanism if isinstance(mechanism, str) else type(mechanism).__name__
@@ -210,22 +227,14 @@ def _of_mechanism(
             trials=min(trials, 100_000),
             rows=max(2, min(2_000, audits.SHOWN_LABELS // cluster_size)),
         )
-        rng = np.random.default_rng([seed, 6])
         record: dict[str, Any] = {"conformance": {}, "threshold": SIGNIFICANCE, "failed": [], "verdict": "pass"}
         if "outputs" in checked.broken:  # nothing can be counted
             record |= {"epsilon_lower": 0.0, "confidence": at["confidence"], "delta": at["delta"] or 0.0}
         elif own_mechanism.flips(own):
-            source = Source(mechanism=own, cluster_size=cluster_size, rng=rng)
-            record |= audits.audit(
-                source.ones,
-                cluster_size=cluster_size,
-                flip_probability=claimed,  # type: ignore[arg-type]  # a number: the mechanism flips
-                trials=trials,
-                draw_rounds=source.rounds,
-                **at,
-            ).record()
+            record |= resampling(own, flip=claimed)[1]
         else:
             delta = getattr(own, "delta", 0.0) if at["delta"] is None else at["delta"]
+            rng, record["epsilon"] = np.random.default_rng([seed, 6]), getattr(own, "epsilon", None)
             bound = measured_epsilon(
                 own, cluster_size=cluster_size, trials=trials, rng=rng, delta=delta, confidence=at["confidence"]
             )

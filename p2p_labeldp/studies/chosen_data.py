@@ -18,7 +18,7 @@ from p2p_labeldp.experiment import suggested_clusters
 
 
 def chosen_data(
-    X: Any, y: npt.ArrayLike | None, data: str | None, classes: Sequence[Any] | None
+    X: Any, y: npt.ArrayLike | None, data: str | None, classes: Sequence[Any] | None, overrides: Sequence[str] = ()
 ) -> tuple[Config, UserTable | None]:
     """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``.
 
@@ -28,10 +28,10 @@ def chosen_data(
     if (data is None) == (X is None) or (X is None) != (y is None):
         raise ConfigurationError("give both X and y, or the argument data instead", field="X, y")
     if data is not None:
-        return configs.load(data), None
+        return configs.load(data, overrides), None
     assert y is not None
     table = user_tables.from_arrays(X, y, classes=None if classes is None else tuple(str(name) for name in classes))
-    return configs.from_mapping({"data": {"name": user_tables.NAME}}), table
+    return configs.from_mapping({"data": {"name": user_tables.NAME}}, overrides), table
 
 
 def with_settings(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -11,7 +10,7 @@ from p2p_labeldp import config as configs
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.studies.accountant import Accountant
-from p2p_labeldp.studies.arguments import own_errors
+from p2p_labeldp.studies.arguments import overrides_of, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
 from p2p_labeldp.updates import experiment
 from p2p_labeldp.updates.mechanisms.masked_average import GRID
@@ -72,8 +71,7 @@ def federate(
     Raises:
         ConfigurationError: A value is out of range, or a key is unknown.
     """
-    overrides = [f"{key}={'none' if value is None else json.dumps(value)}" for key, value in (settings or {}).items()]
-    prepared = experiment.prepare(configs.load(data, overrides), engine=engine, seed=seed)
+    prepared = experiment.prepare(configs.load(data, overrides_of(settings)), engine=engine, seed=seed)
     done = experiment.conclude(prepared, experiment.play(prepared))
     accountant = Accountant()
     if (masked := prepared.masked) is not None:

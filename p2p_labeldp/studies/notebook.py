@@ -5,8 +5,10 @@ They take keywords and return results with a ``frame()``.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import tempfile
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
@@ -16,15 +18,18 @@ from p2p_labeldp.accounting import targets, views
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.auditing.umbrella import STEPS
+from p2p_labeldp.engines.peer_source import PEERS
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import own_table
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.studies import array_warnings, comparing, measuring
 from p2p_labeldp.studies.accountant import Accountant
-from p2p_labeldp.studies.arguments import own_errors
+from p2p_labeldp.studies.arguments import Default, overrides_of, own_errors
 from p2p_labeldp.studies.chosen_data import chosen_data, with_settings
 from p2p_labeldp.studies.comparing import Comparison
 from p2p_labeldp.studies.frames import Tabular, frame_of
-from p2p_labeldp.studies.measuring import Question, Row
+from p2p_labeldp.studies.measuring import Question, Row, result_files, saved_rows
 from p2p_labeldp.studies.seeds import Seed, seed_of
 from p2p_labeldp.studies.simulation import Engine as Engine
 from p2p_labeldp.studies.simulation import Simulated as Simulated
@@ -35,6 +40,7 @@ if TYPE_CHECKING:
 
 SIZES = (8, 16, 32, 64, 128)
 DEFAULT_COALITION = (1,)
+_TRIALS = Default(20_000)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -99,7 +105,7 @@ class Planned(Tabular):
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Measured(Tabular):
-    """Guarantees, lower bounds and accuracy for several cluster sizes.
+    """Guarantees, measured epsilons and accuracy for several cluster sizes.
 
     Args:
         rows: One for each size, in the order of the sizes that were given.
@@ -110,6 +116,10 @@ class Measured(Tabular):
     def frame(self) -> pd.DataFrame:
         """Returns a data frame with a row for each size."""
         return frame_of(msgspec.structs.asdict(row) for row in self.rows)
+
+    def figure(self) -> Any:
+        """Returns the Matplotlib figure that the command ``measure`` saves."""
+        return result_files.figure(self.rows)
 
     def __repr__(self) -> str:
         return f"{len(self.rows)} cluster sizes: {', '.join(str(row.cluster_size) for row in self.rows)}; see frame()"
@@ -223,11 +233,18 @@ def measure(
     sizes: Sequence[int] = SIZES,
     flip_probability: float | None = None,
     epsilon: float | None = None,
-    trials: int = 20_000,
+    trials: int = _TRIALS,
     confidence: float = 0.99,
     seed: int = 0,
+    steps: int = STEPS,
+    engine: str = "population",
+    peers: int | None = None,
+    mechanism: str | None = None,
+    settings: Mapping[str, Any] | None = None,
+    jobs: int = 1,
+    out: str | Path | None = None,
 ) -> Measured:
-    """Guarantees, measured lower bounds and accuracy by cluster size, for two classes. READS THE TRUE LABELS.
+    """Guarantees, measured epsilons and accuracy by cluster size, for two classes. READS THE TRUE LABELS.
 
     Args:
         X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
@@ -236,20 +253,47 @@ def measure(
         sizes: Cluster sizes.
         flip_probability: Flip probability for all sizes. Cannot be combined with ``epsilon``.
         epsilon: Target that the flip probability of each size is planned for. Default: 1.
-        trials: Number of audited rounds for each lower bound.
-        confidence: Confidence of each lower bound.
+        trials: Number of plain rounds for each lower bound. With real peers the default is those of one round.
+        confidence: Confidence of each interval and lower bound.
         seed: Seed of all random choices.
+        steps: Length of umbrella sampling; 0 turns it off.
+        engine: ``population`` (arrays), or real peers: ``virtual`` (an in-memory network) or ``processes``.
+        peers: Number of real peers in each round. Default: 256.
+        mechanism: A mechanism of your own in place of an engine, as ``FILE.py:NAME`` or ``MODULE:NAME``.
+        settings: Values of the configuration by their keys: ``{"data.peers": 200}``.
+        jobs: Number of sizes that are measured at the same time, each in a process.
+        out: Directory for rows, table and figure, from which an interrupted call continues. Not with ``X``.
 
     Raises:
         ConfigurationError: The data are not understood, have more than two classes, or a number is out of range.
     """
-    config, table = chosen_data(X, y, None if X is not None and data == "breast-cancer" else data, None)
+    if out is not None and X is not None:
+        raise ConfigurationError("given with X, but saved rows cannot tell arrays apart; leave it out", field="out")
+    if peers is not None and engine == "population":
+        raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
+    named = None if X is not None and data == "breast-cancer" else data
+    config, table = chosen_data(X, y, named, None, overrides_of(settings))
     if flip_probability is not None or epsilon is not None:
-        mechanism = msgspec.structs.replace(config.mechanism, flip_probability=flip_probability, target_epsilon=epsilon)
-        config = msgspec.structs.replace(config, mechanism=mechanism)
-    question = Question(config=config, table=table, trials=trials, seed=seed, confidence=confidence)
-    measuring.check(question, sizes=list(sizes))
-    return Measured(rows=tuple(measuring.measure(question, size) for size in sizes))
+        flips = msgspec.structs.replace(config.mechanism, flip_probability=flip_probability, target_epsilon=epsilon)
+        config = msgspec.structs.replace(config, mechanism=flips)
+    question = Question(
+        config=config,
+        table=table,
+        trials=None if trials is _TRIALS and engine != "population" else int(trials),
+        seed=seed,
+        confidence=confidence,
+        steps=steps,
+        engine=engine,
+        peers=PEERS if peers is None else peers,
+        mechanism=mechanism,
+    )
+    measuring.check(question, sizes=list(sizes), jobs=jobs)
+    with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
+        rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs)
+        if out is not None:
+            result_files.write(rows, Path(out))
+    by_size = {row.cluster_size: row for row in rows}
+    return Measured(rows=tuple(by_size[size] for size in sizes))
 
 
 @own_errors

@@ -9,12 +9,13 @@ from pathlib import Path
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.cli import audit, main
+from p2p_labeldp.cli import main
+from p2p_labeldp.cli.options.measuring import progress_lines
 from p2p_labeldp.engines import population_source
 
 
 def audited(capsys, *arguments):
-    assert main(["audit", *arguments, "--json"]) == 0
+    assert main(["audit", "--steps", "0", *arguments, "--json", "--quiet"]) == 0
     out, err = capsys.readouterr()
     assert err == ""
     return json.loads(out)
@@ -27,7 +28,10 @@ def exact(capsys, size, flip):
 
 def test_json_object_has_the_documented_keys_in_order(capsys):
     found = audited(capsys, "--cluster-size", "10", "--flip", "0.1", "--trials", "2000")
-    assert list(found) == ["epsilon_lower", "confidence", "delta", "conformance", "verdict"]
+    assert list(found) == [
+        *("epsilon_lower", "confidence", "delta", "verdict", "conformance", "epsilon", "epsilon_measured"),
+        *("epsilon_measured_low", "epsilon_measured_high", "method", "steps", "attack", "no_interval"),
+    ]
     assert (found["confidence"], found["delta"], found["verdict"]) == (0.99, 0.01, "pass")
     assert {"flip_rate", "mate_uniformity", "self_picks", "joint", "one_flip_for_all"} <= set(found["conformance"])
     assert all(0 <= p <= 1 for p in found["conformance"].values())
@@ -54,7 +58,9 @@ def test_engine_with_another_distribution_fails_the_verdict(capsys, monkeypatch)
     found = audited(capsys, "--cluster-size", "20", "--flip", "0.1", "--trials", "2000")
     assert found["verdict"] == "fail"
     assert found["conformance"]["distinct_mates"] < 1e-12
-    assert main(["audit", "--cluster-size", "20", "--flip", "0.1", "--trials", "2000"]) == 0
+    asked = ["audit", "--cluster-size", "20", "--flip", "0.1", "--trials", "2000", "--steps", "0"]
+    assert main([*asked, "--exit-status"]) == 1
+    assert main(asked) == 0
     verdict = capsys.readouterr().out.partition("verdict")[2].splitlines()[0]
     assert verdict.split()[0] == "fail:"
     assert "distinct_mates" in verdict
@@ -77,7 +83,7 @@ def test_cluster_of_one_is_audited_at_a_given_delta(capsys):
 
 
 def test_table_has_the_same_numbers_rounded_down(capsys):
-    asked = ["--cluster-size", "10", "--flip", "0.1", "--trials", "2000"]
+    asked = ["--cluster-size", "10", "--flip", "0.1", "--trials", "2000", "--steps", "0"]
     lower = audited(capsys, *asked)["epsilon_lower"]
     assert main(["audit", *asked]) == 0
     out = capsys.readouterr().out
@@ -90,13 +96,23 @@ def test_table_has_the_same_numbers_rounded_down(capsys):
 
 def test_long_audit_prints_its_progress_to_stderr(capsys):
     now = 0.0
-    drawn = audit._progress(1000, clock=lambda: now)
-    drawn(100)
-    assert capsys.readouterr().err == ""
+    progress, quiet = (progress_lines(quiet, clock=lambda: now) for quiet in (False, True))
+    progress("first")
     now = 5.0
-    drawn(200)
-    drawn(300)
-    assert capsys.readouterr() == ("", "300 of 1,000 rounds done\n")
+    quiet("quiet")
+    progress("second")
+    progress("third")
+    assert capsys.readouterr() == ("", "second\n")
+
+
+def test_without_options_the_measured_epsilon_stands_beside_the_exact_one(capsys):
+    assert main(["audit", "--steps", "20000", "--exit-status"]) == 0
+    lines = dict(line.split(maxsplit=1) for line in capsys.readouterr().out.partition("\n\n")[0].splitlines())
+    estimate, *_, low, _, high = lines["measured"].rstrip(")").split()
+    assert float(low) < min(float(estimate), 0.793) < max(float(estimate), 0.793) < float(high) < 1  # 99 %, seeded
+    assert lines["exact"].strip() == "0.794"
+    assert "not a guarantee" in lines["method"]
+    assert "finding" not in lines
 
 
 @pytest.mark.parametrize(
@@ -111,6 +127,8 @@ def test_long_audit_prints_its_progress_to_stderr(capsys):
         (["--trials", "1"], "--trials: 1 given; it must be from 2 to 100000000"),
         (["--trials", "-5"], "--trials: -5 given"),
         (["--trials", "1000000000000"], "--trials: 1000000000000 given"),
+        (["--steps", "5"], "--steps: 5 given; it must be at least 20000, or 0"),
+        (["--steps", "-1"], "--steps: -1 given"),
         (["--delta", "1"], "--delta: 1.0 given"),
         (["--delta", "nan"], "--delta: nan given"),
         (["--confidence", "1"], "--confidence: 1.0 given"),
@@ -123,7 +141,7 @@ def test_long_audit_prints_its_progress_to_stderr(capsys):
     ],
 )
 def test_bad_input_is_one_line_and_status_2(capsys, more, line):
-    healthy = ["audit", "--cluster-size", "10", "--flip", "0.1", "--trials", "100"]
+    healthy = ["audit", "--cluster-size", "10", "--flip", "0.1", "--trials", "100", "--steps", "0"]
     assert main([*healthy, *more]) == 2
     out, err = capsys.readouterr()
     assert out == ""

@@ -9,7 +9,7 @@ from p2p_labeldp.cli import main
 
 QUICK = [
     "breast-cancer", "--set", "data.peers=100", "--set", "mechanism.flip_probability=0.1",
-    "--sizes", "8,16", "--trials", "400", "--seed", "5",
+    "--sizes", "8,16", "--trials", "400", "--seed", "5", "--steps", "0",
 ]  # fmt: skip
 FILES = ["measure.csv", "measure.jsonl", "measure.pdf", "measure.png", "measure.svg"]
 
@@ -24,11 +24,12 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     assert sorted(path.name for path in (tmp_path / "new" / "one").iterdir()) == FILES
     lines = out.splitlines()
     assert lines[0] == "breast-cancer, population engine, 400 trials each, confidence 0.99, seed 5"
-    assert lines[2].split()[:6] == ["size", "flip", "delta", "measured", "exact", "shuffle"]
+    assert lines[2].split()[:8] == ["size", "flip", "delta", "measured", "99", "%", "interval", "exact"]
     assert [line.split()[0] for line in lines[3:5]] == ["8", "16"]
-    assert lines[3].split()[4] == "0.872"  # .87125, rounded up
-    assert "lower bound" in lines[-2]
-    assert "follows the protocol" in lines[-1]
+    assert lines[3].split()[5] == "0.872"  # .87125, rounded up
+    assert "at least: lower bound" in out
+    assert "follows the protocol" in out
+    assert lines[-1] == "size 8, 16: no interval: umbrella sampling is turned off by 0 steps"
     assert err.splitlines()[0] == "sizes: 2, 400 trials each"
     assert len(err.splitlines()) == 3
     with (tmp_path / "new" / "one" / "measure.csv").open(newline="") as file:
@@ -62,13 +63,22 @@ def test_stdout_has_only_the_json_object(capsys, tmp_path):
 
 @pytest.mark.usefixtures("without_figure_files")
 def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
-    rows = json.loads(told(capsys, tmp_path, "--json", "--quiet").out)["rows"]
-    printed = told(capsys, tmp_path, "--quiet").out.splitlines()[3:5]
-    for row, line in zip(rows, printed, strict=True):
-        measured, exact, shuffle = map(float, line.split()[3:6])
-        assert row["epsilon_lower"] - 0.001 < measured <= row["epsilon_lower"]
-        assert row["epsilon"] <= exact < row["epsilon"] + 0.001
-        assert row["shuffle_epsilon"] <= shuffle < row["shuffle_epsilon"] + 0.001
+    asked = ["--quiet", "--sizes", "8", "--steps", "20000"]
+    (row,) = json.loads(told(capsys, tmp_path, "--json", *asked).out)["rows"]
+    lines = told(capsys, tmp_path, *asked).out.splitlines()
+    measured, low, high, exact, lower = map(float, lines[3].replace(" to ", " ").split()[3:8])
+    assert measured == round(row["epsilon_measured"], 3)
+    for shown, name in ((low, "epsilon_measured_low"), (lower, "epsilon_lower")):
+        assert row[name] - 0.001 < shown <= row[name]
+    for shown, name in ((high, "epsilon_measured_high"), (exact, "epsilon"), (lines[6].split()[1], "shuffle_epsilon")):
+        assert row[name] <= float(shown) < row[name] + 0.001
+    assert "measured: epsilon of the best attack found, by umbrella sampling; not a guarantee" in lines
+
+
+@pytest.mark.usefixtures("without_figure_files")
+def test_with_a_target_the_output_says_how_to_see_epsilon_fall(capsys, tmp_path):
+    assert main(["measure", "--sizes", "500", "--trials", "100", "--steps", "0", "--out", str(tmp_path)]) == 0
+    assert "p2p-labeldp measure --set mechanism.flip_probability=0.1" in capsys.readouterr().out.splitlines()[-1]
 
 
 @pytest.mark.parametrize(

@@ -64,7 +64,7 @@ def test_several_runs_are_compared(kept, tmp_path, capsys):
 
 
 def test_bounds_measured_for_the_same_configuration_are_shown(one, capsys):
-    measure = ["measure", "breast-cancer", "--sizes", "8", "--trials", "2000", "--quiet", "--out", str(one)]
+    measure = ["measure", "breast-cancer", "--sizes", "8", "--trials", "2000", "--steps", "0", "--out", str(one)]
     assert main(measure) == 0
     asked(capsys, one)
     assert 'id="r1-measured"' in (one / "report.html").read_text()

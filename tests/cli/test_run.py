@@ -113,7 +113,7 @@ def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved)
         words = shlex.split(line.partition(": ")[2])
         assert words[0] == "p2p-labeldp"
         assert ("mechanism.target_epsilon=2.0" in words) == (not saved)
-        assert main([*words[1:], *(["--trials", "100"] if words[1] == "measure" else [])]) == 0
+        assert main([*words[1:], *(["--trials", "100", "--steps", "0"] if words[1] == "measure" else [])]) == 0
 
 
 def test_the_next_commands_name_the_program_by_its_path_if_the_shell_would_not_find_it(capsys, monkeypatch):

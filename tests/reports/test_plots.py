@@ -1,6 +1,7 @@
 """Figures are written completely, in three formats, and are equal for equal numbers."""
 
 import math
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -9,6 +10,7 @@ import p2p_labeldp
 from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.plots import Band, bands_against_size, save
 
+ESTIMATED = Band(cluster_size=512, measured=0.1, exact=0.3, shuffle=0.5, local=2.2, estimate=(0.27, 0.33, 0.36))
 BANDS = [
     Band(cluster_size=8, measured=0.7, exact=0.9, shuffle=2.1, local=2.2, accuracy=0.9, accuracy_non_private=0.92),
     Band(cluster_size=64, measured=0.5, exact=0.8, shuffle=1.9, local=2.2, accuracy=0.8, accuracy_non_private=0.92),
@@ -21,16 +23,22 @@ def labels(figure):
 
 
 def test_the_figure_has_measured_exact_shuffler_and_local_epsilon():
-    figure = bands_against_size(BANDS[2:], title="t")
-    [axis] = figure.axes
-    assert labels(figure) == [
-        r"local, $\ln((1-f)/f)$", "trusted shuffler, exact", "resampling, exact", "resampling, measured",
-    ]  # fmt: skip
+    figure = bands_against_size([ESTIMATED], title="t")
+    axis, ratio = figure.axes
+    assert labels(figure)[-1] == "resampling, measured"
     by_label = {line.get_label(): list(line.get_ydata()) for line in axis.lines}
     assert by_label["resampling, exact"] == [0.3]
-    assert by_label["resampling, measured"] == [0.0]
+    assert by_label["at least, from plain rounds"] == [0.1]
     assert by_label["trusted shuffler, exact"] == [0.5]
-    assert len(axis.collections) == 1
+    assert (axis.get_xscale(), axis.get_yscale()) == ("log", "log")
+    for one, ends in ((axis, [0.27, 0.36]), (ratio, [0.9, 1.2])):
+        assert one.collections[0].get_segments()[0][:, 1] == pytest.approx(ends)
+
+
+def test_the_flip_probability_has_an_axis_if_it_depends_on_the_size():
+    planned = [replace(BANDS[2], cluster_size=size, flip_probability=flip) for size, flip in ((8, 0.08), (64, 0.03))]
+    assert list(bands_against_size(planned, title="t").axes[1].lines[0].get_ydata()) == [0.08, 0.03]
+    assert len(bands_against_size([replace(one, flip_probability=0.1) for one in planned], title="t").axes) == 1
 
 
 def test_accuracy_has_its_own_axis_if_there_is_any():

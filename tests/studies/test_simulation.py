@@ -64,7 +64,7 @@ def test_results_are_shown_in_three_lines_and_as_a_table():
         simulate(X=features, y=positive, seed=0),
         p2p_labeldp.account(cluster_size=20, flip_probability=0.1),
         p2p_labeldp.plan(cluster_size=20, epsilon=1.0),
-        p2p_labeldp.audit(cluster_size=10, flip_probability=0.1, trials=1000),
+        p2p_labeldp.audit(cluster_size=10, flip_probability=0.1, trials=1000, steps=0),
     ]
     for result in shown:
         assert repr(result).count("\n") < 3
@@ -81,7 +81,7 @@ def test_results_are_shown_in_three_lines_and_as_a_table():
         ("simulate", {"data": "iris", "seed": "x"}, "seed: 'x' given"),
         ("simulate", {"data": "iris", "labels": "int"}, "labels: 'int' given"),
         ("simulate", {"X": rows(12)[0], "y": rows(12)[1], "clusters": 1}, "X: 9 rows are left for training"),
-        ("audit", {"cluster_size": 10}, "flip_probability: missing"),
+        ("audit", {"steps": 10}, "steps: 10 given"),
         ("federate", {"settings": {"updates.rounds": 0}}, "updates.rounds: 0 given"),
     ],
 )
@@ -106,7 +106,7 @@ def test_notes_speak_of_arguments_and_not_of_options():
 
 def test_own_arrays_are_measured_and_compared():
     features, positive = rows()
-    measured = p2p_labeldp.measure(X=features, y=positive, sizes=[8], trials=100, flip_probability=0.1)
+    measured = p2p_labeldp.measure(X=features, y=positive, sizes=[8], trials=100, flip_probability=0.1, steps=0)
     assert measured.rows[0].accuracy > 0.4
     compared = p2p_labeldp.compare(X=features, y=positive, trials=2, clusters=2, seed=0)
     assert len(compared.frame()) == len(compared.rows) == 9

@@ -15,7 +15,8 @@ from rich.table import Table
 from rich.text import Text
 
 from p2p_labeldp.reports.explanations import adversary
-from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
+from p2p_labeldp.reports.measurements import audit_lines
+from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.summary import plain_method
 
 
@@ -58,10 +59,7 @@ def _against(view: str, mechanism: str) -> str:
 
 def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: float) -> list[RenderableType]:
     """Returns the output of ``audit``. The verdict names the failed checks, the smallest p-value first."""
-    lower = places_down(record["epsilon_lower"])
-    rows = {
-        "measured": f"epsilon is at least {lower} at delta {small(record['delta'])},"
-        f" confidence {record['confidence']:g}; a lower bound, not a guarantee",
+    rows = audit_lines(record) | {
         "verdict": ": ".join(filter(None, (record["verdict"], ", ".join(failed)))),
         "threshold": f"{threshold:.3g} for each p-value",
     }

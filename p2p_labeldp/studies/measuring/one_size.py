@@ -1,8 +1,7 @@
 """Computes the guarantees of one cluster size, audits its rounds, and measures the accuracy.
 
-Upper bounds come from ``accounting``, the lower bound from ``auditing``, which is independent of it. The audit runs the
-population engine, real peers (as processes or on the virtual network), or a user's mechanism. Each size has its own
-round numbers or seeds, so sizes share no random choices.
+Upper bounds come from ``accounting``, the lower bound and the estimate from ``auditing``, which is independent of it.
+Each size has its own round numbers or seeds, so sizes share no random choices.
 """
 
 from __future__ import annotations
@@ -11,42 +10,39 @@ import dataclasses
 from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import dataclass
+from typing import Any
 
 import msgspec
 import numpy as np
 
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp._version import __version__
-from p2p_labeldp.accounting import cluster as resampling
 from p2p_labeldp.accounting import published_bounds, shuffle, targets
 from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.accounting.views import PERMUTE, views
-from p2p_labeldp.auditing.audit import Audit, audit, audit_of_rounds, none_one_or_all
+from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
-from p2p_labeldp.auditing.mechanism import Source
-from p2p_labeldp.auditing.observations import Array, DrawsOnes, DrawsRounds
+from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
+from p2p_labeldp.auditing.observations import Array
+from p2p_labeldp.auditing.umbrella import STEPS, check_steps
 from p2p_labeldp.config import Clusters, Config, Mechanism, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines.peer_source import MAX_PEERS, PEERS, NetworkSource, unwatched
-from p2p_labeldp.engines.population_source import PopulationSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, largest_flip, local_epsilon
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.studies.measuring import own_mechanism
+from p2p_labeldp.studies.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, audit_cluster, silent
 from p2p_labeldp.studies.measuring.row import Row
 
 POPULATION = "population"
 TRIALS = 1_000_000
-LEAST_TRIALS_OF_PEERS = 3
-"""Smallest number of audited clusters of real peers: one each in which no member, one member and all have label 1."""
 ACCURACY_ROUNDS = 5
 """Number of runs whose accuracy is averaged. They have consecutive seeds, and so their own splits, clusters and flips.
 """
-_ROUND_NUMBERS = 1 << 10
-"""Round numbers reserved for each size. Its audit uses three."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,12 +55,13 @@ class Question:
         trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with the engines ``virtual`` and
             ``processes``, as many clusters as fit into one round.
         seed: Seed of all random choices.
-        confidence: Confidence of each lower bound.
+        confidence: Confidence of each lower bound and interval.
         accuracy: Whether to measure the accuracy too.
         engine: Engine that runs the audited rounds.
         peers: Largest number of peers in one round of these two engines.
         mechanism: A user's mechanism in place of an engine, as ``module:object`` or ``file.py:object``.
         table: A user's table, in place of the configuration's data.
+        steps: Length of umbrella sampling; 0 turns it off. Real peers do not need it.
 
     Raises:
         ConfigurationError: A number is out of range, or the configuration cannot be measured.
@@ -79,6 +76,7 @@ class Question:
     peers: int = PEERS
     mechanism: str | None = None
     table: UserTable | None = None
+    steps: int = STEPS
 
     def __post_init__(self) -> None:
         self.config.conditions.refuse()
@@ -104,6 +102,7 @@ class Question:
             )
         if self.trials is not None:
             check_count(self.trials, "trials", least=2)
+        check_steps(self.steps)
         check_engine(self.engine)
         if self.mechanism is not None:
             if self.engine != POPULATION:
@@ -168,13 +167,19 @@ def planned_flip(config: Config, size: int) -> float:
     return targets.plan(cluster_size=size, target_epsilon=config.mechanism.target_epsilon).flip_probability
 
 
-def measure(question: Question, size: int, playing: Callable[[int, int], None] = unwatched) -> Row:
-    """Returns the exact epsilons, an audited lower bound and the accuracy for clusters of ``size`` members.
+def measure(
+    question: Question,
+    size: int,
+    playing: Callable[[int, int], None] = unwatched,
+    progress: Callable[[str], None] = silent,
+) -> Row:
+    """Returns the exact epsilons, the measured epsilon and the accuracy for clusters of ``size`` members.
 
     Args:
         question: Settings of the measurement.
         size: Number of members.
         playing: Called when a round on a network begins, with its number and the number of rounds.
+        progress: Gets the state of other work as text, very often.
 
     Raises:
         ConfigurationError: The size is out of range, or the configuration is invalid.
@@ -182,7 +187,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
     """
     flip, delta = claimed_flip(question, question.check_size(size)), roster_delta(size)
     with_colluder = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
-    audited = audited_at(size=size, flip=flip, question=question, playing=playing)
+    audited, record = _audit(question, size, flip, playing, lambda text: progress(f"size {size}: {text}"))
     private, non_private, median_size = _accuracy(question, size, flip)
     engine, peers, mechanism = question.measured
     return Row(
@@ -191,19 +196,14 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
         delta=delta,
         local_epsilon=local_epsilon(flip),
         paper_epsilon=published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip),
-        epsilon=resampling.epsilon(cluster_size=size, flip_probability=flip, delta=delta),
         shuffle_epsilon=shuffle.epsilon(cluster_size=size, flip_probability=flip, delta=delta),
         mate_epsilon=with_colluder.epsilon,
         mate_delta=with_colluder.delta,
-        epsilon_lower=audited.bound.epsilon_lower,
-        confidence=audited.bound.confidence,
-        direction=audited.bound.direction,
         trials=question.trials_at(size),
         counted=audited.trials,
         engine=engine,
         peers=peers,
         mechanism=mechanism,
-        verdict=audited.verdict.value,
         least_p_value=min(audited.conformance.p_values.values()),
         accuracy=private,
         accuracy_non_private=non_private,
@@ -211,6 +211,7 @@ def measure(question: Question, size: int, playing: Callable[[int, int], None] =
         config_hash=config_hash(question.config),
         seed=question.seed,
         version=__version__,
+        **{name: record[name] for name in record.keys() & set(Row.__struct_fields__) - {"delta", "trials"}},
     )
 
 
@@ -225,35 +226,29 @@ def claimed_flip(question: Question, size: int) -> float:
 
 def audited_at(*, size: int, flip: float, question: Question, playing: Callable[[int, int], None] = unwatched) -> Audit:
     """Measures a lower bound on epsilon at delta = 1/``size``^2, for the engine or mechanism of ``question``."""
-    trials = question.trials_at(size)
-    if question.engine != POPULATION:
-        peers = dataclasses.replace(question.network(size, flip), playing=playing)
-        rounds = peers.draw_rounds(labels=none_one_or_all(trials, size))
-        return audit_of_rounds(rounds, flip_probability=flip, confidence=question.confidence)
-    draw_ones, draw_rounds = _sources(question, size, flip)
-    with nullcontext() if question.mechanism is None else own_mechanism.blaming(question.mechanism):
-        return audit(
-            draw_ones,
-            cluster_size=size,
-            flip_probability=flip,
-            trials=trials,
-            draw_rounds=draw_rounds,
-            confidence=question.confidence,
-        )
+    return _audit(dataclasses.replace(question, steps=0), size, flip, playing, silent)[0]
 
 
-def _sources(question: Question, size: int, flip: float) -> tuple[DrawsOnes, DrawsRounds]:
+def _audit(
+    question: Question, size: int, flip: float, playing: Callable[[int, int], None], progress: Callable[[str], None]
+) -> tuple[Audit, dict[str, Any]]:
+    code: NetworkSource | OwnMechanism | None = None
     if question.mechanism is not None:
-        own = own_mechanism.load_flipping(question.mechanism, flip_probability=flip)
-        source = Source(mechanism=own, cluster_size=size, rng=np.random.default_rng([question.seed, size]))
-        return source.ones, source.rounds
-    engine = PopulationSource(
-        cluster_size=size,
-        flip_probability=flip,
-        seed=question.seed,
-        first_round=size * _ROUND_NUMBERS + 1,
-    )
-    return engine.draw_ones, engine.draw_rounds
+        code = own_mechanism.load_flipping(question.mechanism, flip_probability=flip)
+    elif question.engine != POPULATION:
+        code = dataclasses.replace(question.network(size, flip), playing=playing)
+    with nullcontext() if question.mechanism is None else own_mechanism.blaming(question.mechanism):
+        return audit_cluster(
+            code,
+            size=size,
+            flip=flip,
+            trials=question.trials_at(size),
+            steps=question.steps,
+            seed=question.seed,
+            confidence=question.confidence,
+            in_sweep=True,
+            progress=progress,
+        )
 
 
 def _accuracy(question: Question, size: int, flip: float) -> tuple[float | None, float | None, float | None]:

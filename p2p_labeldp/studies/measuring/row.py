@@ -36,7 +36,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     epsilon_lower: float
     """Lower bound at ``delta`` that the audit proves from the learner's view."""
     confidence: float
-    """Confidence of ``epsilon_lower``."""
+    """Confidence of ``epsilon_lower``, and of the interval."""
     direction: str
     """Direction of the test, chosen before the data: ``add`` or ``remove``."""
     trials: int
@@ -51,7 +51,7 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     mechanism: str
     """Name and digest of the user's mechanism that was measured in place of an engine; otherwise empty."""
     verdict: str
-    """Result of the conformance tests: ``pass`` or ``fail``."""
+    """``fail`` if a conformance test failed, or the estimate is far above ``epsilon``; otherwise ``pass``."""
     least_p_value: float
     """Smallest p-value of the conformance tests."""
     accuracy: float | None
@@ -67,6 +67,20 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """Seed of all random choices."""
     version: str
     """Version of this package."""
+    epsilon_measured: float | None = None
+    """Estimate of epsilon at ``delta``; not a guarantee."""
+    epsilon_measured_low: float | None = None
+    """Lower end of its interval, at ``confidence``."""
+    epsilon_measured_high: float | None = None
+    """Upper end. It bounds only the attack that was measured."""
+    method: str | None = None
+    """``umbrella_sampling``, or ``flip_rate``, which measures this parameter of real peers and computes epsilon."""
+    steps: int | None = None
+    """Length of umbrella sampling; 0 for real peers, and null in rows that were saved without an estimate."""
+    attack: str | None = None
+    """What was measured, in words."""
+    no_interval: str | None = None
+    """The reason, if there is no estimate."""
 
 
 def plain(row: Row) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.studies.measuring.one_size import Question, measure
+from p2p_labeldp.studies.measuring.resampling_audit import silent
 from p2p_labeldp.studies.measuring.row import Row
 from p2p_labeldp.studies.measuring.saved_rows import Kept
 
@@ -43,6 +44,7 @@ def sweep(
     dask: str | None = None,
     on_row: Callable[[Row], None] = lambda row: None,
     playing: Callable[[int, int], None] = unwatched,
+    progress: Callable[[str], None] = silent,
 ) -> list[Row]:
     """Measures each cluster size that has no saved result yet. Returns one row per size, smallest first.
 
@@ -56,6 +58,7 @@ def sweep(
         dask: Address of a scheduler whose workers measure instead; its workers need this package.
         on_row: Called with each row as soon as it is measured and saved.
         playing: Called for each round of real peers that this process runs; see ``measure``.
+        progress: Gets the state of other work in this process; see ``measure``.
 
     Raises:
         ConfigurationError: A size or the number of jobs is out of range, or Dask is needed but not installed.
@@ -63,7 +66,7 @@ def sweep(
     wanted = check(question, sizes=sizes, jobs=jobs, dask=dask)
     known = kept.answers(question)
     missing = [size for size in reversed(wanted) if size not in known]  # the longest first: no straggler at the end
-    for row in _measured(question, missing, jobs, dask, playing):
+    for row in _measured(question, missing, jobs, dask, playing, progress):
         kept.append(row)
         on_row(row)
     answers = kept.answers(question)
@@ -71,10 +74,15 @@ def sweep(
 
 
 def _measured(
-    question: Question, sizes: list[int], jobs: int, dask: str | None, playing: Callable[[int, int], None]
+    question: Question,
+    sizes: list[int],
+    jobs: int,
+    dask: str | None,
+    playing: Callable[[int, int], None],
+    progress: Callable[[str], None],
 ) -> Iterable[Row]:
     if dask is None and min(jobs, len(sizes)) <= 1:
-        yield from (measure(question, size, playing) for size in sizes)
+        yield from (measure(question, size, playing, progress) for size in sizes)
         return
     import joblib
 

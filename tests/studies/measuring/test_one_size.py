@@ -2,23 +2,21 @@
 
 import math
 
-import numpy as np
 import pytest
 
-from p2p_labeldp import config
+from p2p_labeldp import config, randomness
 from p2p_labeldp.accounting import cluster, coalition, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.studies.measuring import Question, measure, planned_flip
-from p2p_labeldp.studies.measuring.one_size import _sources
 from p2p_labeldp.studies.measuring.row import from_line, to_line
 
 
 def asked(*overrides, trials=4000, **rest):
     chosen = config.from_mapping({"data": {"name": "breast-cancer", "peers": 120}}, overrides)
-    return Question(config=chosen, trials=trials, **rest)
+    return Question(config=chosen, trials=trials, **{"steps": 0, **rest})
 
 
 FIXED = "mechanism.flip_probability=0.1"
@@ -84,14 +82,12 @@ def test_a_seed_gives_one_row_and_another_seed_another():
     assert other.least_p_value != first.least_p_value
 
 
-def test_sizes_and_calls_have_independent_randomness():
-    def flips(size):
-        _, draw_rounds = _sources(asked(FIXED), size, 0.25)
-        return [draw_rounds(labels=np.zeros((200, size), dtype=np.uint8)).flipped.ravel()[:400] for _ in range(2)]
-
-    drawn = [*flips(2), *flips(3), *flips(4)]
-    for i, one in enumerate(drawn):
-        assert [(one[:400] == two[:400]).all() for two in drawn].count(True) == 1, i
+def test_sizes_and_calls_have_independent_randomness(monkeypatch):
+    numbers, words = [], randomness.bulk_label_words
+    monkeypatch.setattr(randomness, "bulk_label_words", lambda *given: numbers.append(given[3]) or words(*given))
+    for size in (2, 3, 4):
+        measure(asked(FIXED, trials=100, accuracy=False), size)
+    assert len(set(numbers)) == len(numbers) == 9
 
 
 def test_without_flips_epsilon_is_infinite_and_can_be_read_back():

@@ -102,7 +102,8 @@ def mine(tmp_path):
 
 
 def audited(capsys, reference, *more):
-    assert main(["audit", "--cluster-size", "16", "--trials", "40000", "--mechanism", reference, "--json", *more]) == 0
+    asked = ["audit", "--cluster-size", "16", "--trials", "40000", "--steps", "0"]
+    assert main([*asked, "--mechanism", reference, "--json", *more]) == 0
     return json.loads(capsys.readouterr().out)
 
 
@@ -110,7 +111,7 @@ def test_a_correct_mechanism_passes_and_faulty_ones_are_detected(capsys, mine):
     right = audited(capsys, mine("Right"))
     assert right["verdict"] == "pass"
     assert 0.5 < right["epsilon_lower"] < 0.9  # exact: .87
-    assert list(right) == ["epsilon_lower", "confidence", "delta", "conformance", "verdict", "contract"]
+    assert set(right) >= {"epsilon_lower", "confidence", "delta", "conformance", "verdict", "contract"}
     assert audited(capsys, mine("FlipsTooFew"))["verdict"] == "fail"
     shuffled = audited(capsys, mine("Shuffles"))
     assert shuffled["verdict"] == "fail"
@@ -148,7 +149,7 @@ def test_the_flip_is_passed_to_a_factory_and_compared_with_that_of_an_object(min
 @pytest.mark.usefixtures("without_figure_files")
 def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, mine, tmp_path):
     asked = ["measure", "--set", "mechanism.flip_probability=0.1", "--sizes", "16", "--trials", "20000", "--json"]
-    asked += ["--out", str(tmp_path / "out")]
+    asked += ["--steps", "0", "--out", str(tmp_path / "out")]
 
     def rows(name):
         assert main([*asked, "--mechanism", mine(name)]) == 0
@@ -207,7 +208,7 @@ def test_only_a_resampling_mechanism_can_be_measured(mine):
     ],
 )
 def test_options_that_conflict_with_a_mechanism_are_refused(capsys, mine, more, line):
-    asked = ["audit", "--cluster-size", "4", "--trials", "100", "--mechanism", mine("made")]
+    asked = ["audit", "--cluster-size", "4", "--trials", "100", "--steps", "0", "--mechanism", mine("made")]
     assert main([*asked, *more]) == 2
     assert capsys.readouterr().err.startswith(f"p2p-labeldp: {line}")
     assert main(asked) == 0

@@ -14,7 +14,7 @@ from p2p_labeldp.studies.measuring.row import from_line, to_line
 from p2p_labeldp.studies.measuring.saved_rows import NAME, opened
 
 CONFIG = config.from_mapping({"data": {"name": "breast-cancer"}, "mechanism": {"flip_probability": 0.1}})
-QUESTION = Question(config=CONFIG, trials=200, accuracy=False)
+QUESTION = Question(config=CONFIG, trials=200, accuracy=False, steps=0)
 SIZES = [3, 8, 5]
 
 
@@ -26,7 +26,7 @@ def measured(monkeypatch):
     monkeypatch.setitem(
         measuring.sweep.__globals__,
         "measure",
-        lambda question, size, playing: sizes.append(size) or measure(question, size, playing),
+        lambda question, size, *rest: sizes.append(size) or measure(question, size, *rest),
     )
     return sizes
 
@@ -57,6 +57,7 @@ def test_saved_rows_are_not_measured_again(tmp_path, measured):
     [
         {"seed": 1},
         {"trials": 300},
+        {"steps": 20_000},
         {"confidence": 0.9},
         {"engine": "virtual", "peers": 24},
         {"config": config.from_mapping({"data": {"name": "digits"}, "mechanism": {"flip_probability": 0.1}})},
@@ -64,7 +65,7 @@ def test_saved_rows_are_not_measured_again(tmp_path, measured):
 )
 def test_rows_of_other_settings_are_not_reused(tmp_path, measured, changed):
     swept(tmp_path, sizes=[3])
-    other = Question(**{"config": CONFIG, "trials": 200, "accuracy": False, **changed})
+    other = Question(**{"config": CONFIG, "trials": 200, "accuracy": False, "steps": 0, **changed})
     [row] = swept(tmp_path, other, sizes=[3])
     assert measured == [3, 3]
     assert swept(tmp_path, other, sizes=[3]) == [row]

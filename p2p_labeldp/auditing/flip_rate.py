@@ -1,0 +1,62 @@
+"""An interval for epsilon from a few rounds of real peers. It measures their flip rate, and computes epsilon from it.
+
+In a seeded round the audit knows each peer's random words, scaled to [0, 1], and sees the flips of the n members that
+were selected. Let a be the largest word that flipped, and b the smallest that did not. The event "no flip, and a word
+below b" was never seen, so its probability is at most e = 1 - (alpha/2)^(1/n) (a tolerance limit; Wilks, 1941). Hence
+the flip rate is at least b - e, and likewise at most a + e. This holds for every n, and e shrinks as 1/n.
+
+Epsilon falls as the flip rate grows, because further flips only mix pairs of neighbouring data sets. Converting the two
+ends assumes that peers flip once, independently and at one rate, and that they select members uniformly.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from p2p_labeldp.auditing.distinguisher import expected_attack
+from p2p_labeldp.auditing.estimate import FLIP_RATE, Estimate, NoInterval
+from p2p_labeldp.auditing.observations import Array, Rounds
+from p2p_labeldp.randomness import FLIP_WORD, MATE_WORD
+
+
+def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: float) -> Estimate:
+    """Returns epsilon of resampling at the flip rate that the rounds show.
+
+    Args:
+        rounds: True labels, selected members and reports.
+        words: The peers' random 64-bit words, shape (rows, cluster size, words of a peer).
+        delta: Delta at which epsilon is computed.
+        confidence: Confidence of the interval.
+
+    Raises:
+        NoInterval: The rounds contradict an assumption, or are too few.
+    """
+    if rounds.labels is None or rounds.mates is None or rounds.reports is None or not (rounds.reports >= 0).any():
+        raise NoInterval("no report was observed together with its origin and true label")
+    size, uniform = rounds.cluster_size, words / 2.0**64
+    row, peer = np.nonzero((rounds.mates >= 0) & (rounds.reports >= 0))
+    mate = rounds.mates[row, peer]
+    if wrong := np.count_nonzero(mate != (uniform[row, peer, MATE_WORD] * size).astype(int)):
+        raise NoInterval(f"{wrong} of {len(mate)} peers selected another member than their random word gives")
+    flipped, word = rounds.reports[row, peer] != rounds.labels[row, mate], uniform[row, mate, FLIP_WORD]
+    a, b = float(word[flipped].max(initial=0)), float(word[~flipped].min(initial=1))
+    if a >= b:
+        raise NoInterval("the flips do not depend on the member's own random word alone")
+    members = len(np.unique(row * size + mate))
+    slack = 1 - ((1 - confidence) / 2) ** (1 / members)
+    rates = max(b, a + slack), (a + b) / 2, min(a, b - slack)
+    if rates[2] <= 0:
+        raise NoInterval(f"{members} observed members do not rule out a flip rate of 0; more trials can help")
+    if rates[1] > 0.5 + slack:
+        raise NoInterval("more than half of the labels were flipped")
+    low, middle, high = (
+        expected_attack(cluster_size=size, flip_probability=min(rate, 0.5), delta=delta).expected_epsilon_lower
+        for rate in rates
+    )
+    return Estimate(
+        epsilon_measured=middle,
+        epsilon_measured_low=low,
+        epsilon_measured_high=high,
+        method=FLIP_RATE,
+        attack=f"the best one at a flip rate of {rates[2]:.4f} to {rates[0]:.4f}, measured on {members:,} members",
+    )

@@ -1,0 +1,261 @@
+"""Measures epsilon of binary resampling with a confidence interval, by umbrella sampling over its random draws.
+
+At delta = 1/s^2 the best attack uses an event that plain rounds hardly ever show. Here Markov chains over the draws
+prefer such events by a known factor, and each state is weighted by the inverse (Torrie and Valleau, 1977).
+
+1. Replays with other labels show the flip rates, and whether one member has more influence than the others.
+2. A pilot learns the factors and fixes one attack: the best on correct resampling, unless the data contradict it.
+3. New steps measure the attack's probabilities P and Q on two neighbouring data sets: epsilon = ln((P - delta) / Q).
+
+The mechanism is a black box. Formulas only choose where to look; P and Q come from its outputs. The interval is
+Student's, over independent groups of chains. It is asymptotic and assumes that the chains mix. Its lower end bounds the
+true epsilon. Its upper end bounds only this attack, which is the best one if the mechanism is correct.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from scipy import ndimage, special
+
+from p2p_labeldp.auditing.conformance import SIGNIFICANCE
+from p2p_labeldp.auditing.distinguisher import Direction, Reals, TailEvent, expected_attack, ones_distribution
+from p2p_labeldp.auditing.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval
+from p2p_labeldp.auditing.mechanism import Mechanism
+from p2p_labeldp.auditing.observations import Array
+from p2p_labeldp.auditing.tape import Tape
+from p2p_labeldp.errors import ConfigurationError, check_integer
+
+STEPS = 300_000
+"""Default number of steps of all chains together in the final run. The pilot adds a quarter."""
+_LEAST_STEPS = 20_000  # a shorter pilot does not reach the tails
+_LARGEST_SIZE = 20_000  # members; the default steps then take minutes
+_GROUPS = 32  # independent groups of chains; their spread gives the standard error
+_BURN_IN = 800  # steps of each chain before the final run; 100 made epsilon 2 % too small
+_PILOT = (200, 100, 50, 25, 6)  # each stage has this fraction of the steps, and reaches further into both tails
+_CLEARLY = 5  # standard errors
+
+
+def check_steps(steps: int) -> int:
+    """Returns ``steps`` if it is 0, which turns umbrella sampling off, or large enough for an interval."""
+    if 0 < check_integer(steps, "steps", least=0, most=10**9) < _LEAST_STEPS:
+        raise ConfigurationError(f"{steps} given; it must be at least {_LEAST_STEPS}, or 0 for none", field="steps")
+    return steps
+
+
+def by_umbrella_sampling(
+    mechanism: Mechanism,
+    *,
+    cluster_size: int,
+    delta: float,
+    confidence: float,
+    steps: int,
+    rng: np.random.Generator,
+    progress: Callable[[str], None] = lambda text: None,
+) -> Estimate:
+    """Returns epsilon of the best attack found on a mechanism with two classes.
+
+    Args:
+        mechanism: The code to measure. All its randomness must come from the generator that it gets.
+        cluster_size: Number of members, s.
+        delta: Delta at which epsilon is measured.
+        confidence: Confidence of the interval.
+        steps: Length of the final run. Four times as many halve the interval.
+        rng: Source of all draws.
+        progress: Gets the state of the work as text, very often.
+
+    Raises:
+        NoInterval: An assumption does not hold, or the steps were too few.
+    """
+    if not check_steps(steps):
+        raise NoInterval("umbrella sampling is turned off by 0 steps")
+    if cluster_size > _LARGEST_SIZE or delta == 0:
+        raise NoInterval(f"umbrella sampling needs a delta above 0 and at most {_LARGEST_SIZE:,} members")
+    rates, suspect = _weak_spots(mechanism, cluster_size, rng)
+    attacks = []
+    for common, rate in rates.items():
+        expected = expected_attack(cluster_size=cluster_size, flip_probability=rate, delta=delta)
+        chains = _Chains(mechanism, cluster_size, common, expected.ones, suspect, steps, rng, progress)
+        attacks.append(_pilot(chains, expected, rate, delta, steps))
+    attack = max(attacks, key=lambda one: one.promise)
+    attack.chains.walk(attack.boost, _BURN_IN * len(attack.chains.rows), "warm-up")
+    seen = attack.chains.walk(attack.boost, steps, "final run")
+    epsilon, error = (float(values[attack.event]) for values in _losses(seen, delta, attack.ramp))
+    if error == math.inf:
+        raise NoInterval("too few chains reached the event on both data sets; more steps can help")
+    margin, wide = (-float(special.stdtrit(_GROUPS - 1, p)) * error for p in ((1 - confidence) / 2, SIGNIFICANCE))
+    return Estimate(
+        epsilon_measured=max(0.0, epsilon),
+        epsilon_measured_low=max(0.0, epsilon - margin),
+        epsilon_measured_high=max(0.0, epsilon + margin),
+        method=UMBRELLA_SAMPLING,
+        attack=str(attack),
+        certain=max(0.0, epsilon - wide),
+    )
+
+
+def _weak_spots(mechanism: Mechanism, size: int, rng: np.random.Generator) -> tuple[dict[int, float], int | None]:
+    """Returns each label's flip rate, only that of 0 if both are alike, and a member of outstanding influence, if any.
+
+    Runs with the same draws, and the bits of the members' numbers as labels, show whose label each report holds.
+    """
+    rows = max(512, min(2**16, 2**20 // size))
+    tape, members = Tape(mechanism, rows, rng), np.arange(size)
+
+    def run(labels: Array) -> Any:
+        return (tape.run(np.tile(labels.astype(np.uint8), (1, rows, 1)))[0] == 1).astype(np.int16)
+
+    zeros, ones = run(members * 0), run(members * 0 + 1)
+    if not np.array_equal(zeros, run(members * 0)):
+        raise NoInterval("the mechanism has another source of randomness than rng")
+    origin = sum(((run(members >> bit & 1) ^ zeros) << bit for bit in range((size - 1).bit_length())), 0 * zeros)
+    influence = np.bincount(origin.ravel(), (ones - zeros).ravel(), size)[:size] / rows
+    stands_out = influence.max() - np.median(influence) > _CLEARLY * math.sqrt(2 / rows)
+    flips = np.array([zeros.mean(1), 1 - ones.mean(1)])
+    if not flips.any(1).all():
+        raise NoInterval(f"a label never flipped in {rows * size:,} reports; epsilon can be infinite")
+    differ = abs((flips[0] - flips[1]).mean()) > _CLEARLY * (flips[0] - flips[1]).std() / math.sqrt(rows) + 1e-12
+    rates = {label: min(float(flips[label].mean()), 0.5) for label in range(1 + differ)}
+    return rates, int(influence.argmax()) if stands_out else None
+
+
+class _Chains:
+    """Metropolis chains over the mechanism's draws and the victim. Each state runs on both neighbouring data sets.
+
+    The victim has the common label in the first data set and the rare one in the second. A count is the number of
+    reports with the rare label. A state with the counts (T, T') is visited boost[T] + boost[T'] times as often as by
+    chance, and is weighted by the inverse. So every positive ``boost`` gives the same limit, with another variance.
+    """
+
+    def __init__(
+        self,
+        mechanism: Mechanism,
+        size: int,
+        common: int,
+        others: int,
+        suspect: int | None,
+        steps: int,
+        rng: np.random.Generator,
+        progress: Callable[[str], None],
+    ) -> None:
+        self.size, self.rare, self.others, self.suspect = size, 1 - common, others, suspect
+        # Small clusters get more chains, which share the cost of a call. Each needs steps enough to repay its burn-in.
+        self.rows = np.arange(_GROUPS * max(1, min(4, 512 // size, 4 * steps // STEPS)))
+        members = np.roll(np.arange(size), -(suspect or 0))
+        self._victims = members[: size - others if suspect is None else 1]
+        self._labels = np.full((2, len(self.rows), size), common, dtype=np.uint8)
+        self._labels[:, :, members[size - others :]] = self.rare
+        self._tape, self._rng, self._progress = Tape(mechanism, len(self.rows), rng), rng, progress
+        self._state = self._observe(rng.choice(self._victims, len(self.rows)))
+
+    def walk(self, boost: Reals, steps: int, stage: str) -> Reals:
+        """Returns probabilities, shape (group, data set, whether the victim reports the rare label, count)."""
+        seen, rows = np.zeros((_GROUPS, 2, 2, self.size + 1)), len(self.rows)
+        for step in range(-(-steps // rows)):
+            self._progress(f"{stage}: {step * rows:,} of {steps:,} steps done")
+            self._tape.redraw(0.5 / math.log(max(self.size, 2)))
+            victims = self._victims[self._rng.integers(len(self._victims), size=rows)]
+            proposed = self._observe(victims if step % 4 else self._state[4])
+            old, new = boost[self._state[:2]].sum(0), boost[proposed[:2]].sum(0)
+            for state in (self._state, proposed):  # rejected proposals count too (waste recycling)
+                np.add.at(seen, (self.rows % _GROUPS, [[0], [1]], state[2:4], state[:2]), 1 / (old + new))
+            rejected = self._rng.random(rows) * old > new
+            self._tape.undo(rejected)
+            self._state = np.where(rejected, self._state, proposed)
+        return np.asarray(seen / seen[:, 0].sum() * _GROUPS)
+
+    def _observe(self, victims: Array) -> Array:
+        """Returns five rows: the count on each data set, the victim's own report on each, and the victim."""
+        labels = self._labels.copy()
+        labels[1, self.rows, victims] = self.rare
+        rare = self._tape.run(labels) == self.rare
+        counts = rare.view(np.uint8).sum(2, dtype=np.uint16)  # several times faster than with 64 bits
+        return np.array([*counts, *rare[:, self.rows, victims], victims])
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Attack:
+    """An event, as an index into ``_losses``; the factors that make it common; and its epsilon in the pilot."""
+
+    chains: _Chains
+    event: tuple[int, ...]
+    ramp: int
+    boost: Reals
+    promise: float
+
+    def __str__(self) -> str:
+        (upper, condition, threshold), rare, suspect = self.event, self.chains.rare, self.chains.suspect
+        victim = "a random member" if suspect is None else f"member {suspect}"
+        own = ("", f", and its own is {1 - rare}", f", and its own is {rare}")[condition]
+        return (
+            f"the label of {victim} changes, while {self.chains.others} others have label {rare};"
+            f" the event is that at {'least' if upper else 'most'} {threshold} reports are {rare}{own}"
+        )
+
+
+def _pilot(chains: _Chains, expected: TailEvent, rate: float, delta: float, steps: int) -> _Attack:
+    """Chooses the attack. Its steps are not used again, because the best of many noisy values is too large."""
+    boost = np.ones(chains.size + 1)
+    for fraction in _PILOT:
+        seen = chains.walk(boost, steps // fraction, "pilot")
+        tails = _tails(seen.sum((0, 1, 2)) / (2 * _GROUPS))
+        rarity = np.minimum(*tails)
+        boost = 1 / np.maximum(rarity, max(rarity[rarity > 0].min(), 4 * delta))
+    event: tuple[int, ...] = (int(expected.direction is Direction.REMOVE), 0, expected.threshold)
+    ramp = _ramp(chains.size, rate, expected, delta, steps)
+    epsilon, error = _losses(seen, delta, ramp)
+    promise = expected.expected_epsilon_lower
+    if not (epsilon - _CLEARLY * error).max() <= promise <= epsilon[event] + _CLEARLY * error[event]:
+        event = tuple(map(int, np.unravel_index(np.argmax(epsilon - 3 * error), epsilon.shape)))
+        promise = epsilon[event]
+    tail = tails[event[0]]
+    edge = max(tail[event[2]], delta)
+    boost = edge / np.maximum(tail, edge)
+    boost *= 1 + 5 * np.minimum(1, 1.5 * boost) ** 2  # about half of the steps are spent at the threshold or beyond
+    return _Attack(chains=chains, event=event, ramp=ramp, boost=boost, promise=promise)
+
+
+def _ramp(size: int, rate: float, expected: TailEvent, delta: float, steps: int) -> int:
+    """Returns over how many counts the threshold is spread. This lowers the variance, but also epsilon.
+
+    On correct resampling the loss is at most 0.3 % at the default steps, which is a fifth of a standard error.
+    """
+    laws = [
+        ones_distribution(cluster_size=size, ones=k, flip_probability=rate)
+        for k in (expected.favoured_ones, expected.other_ones)
+    ]
+    tails = _tails(np.array(laws))[expected.direction is Direction.REMOVE]
+    least, at = expected.expected_epsilon_lower * (1 - 0.003 * math.sqrt(STEPS / steps)), expected.threshold
+    for half in range(1, min(at, size - at) + 1):
+        p, q = tails[:, at - half : at + half + 1].mean(1)
+        if p - delta < math.exp(least) * q:
+            return 2 * half - 1
+    return 1
+
+
+def _tails(histogram: Reals) -> tuple[Reals, Reals]:
+    """Returns the lower and the upper tail sums along the last axis."""
+    return np.cumsum(histogram, -1), np.cumsum(histogram[..., ::-1], -1)[..., ::-1]
+
+
+def _losses(seen: Reals, delta: float, ramp: int) -> tuple[Reals, Reals]:
+    """Returns epsilon and its standard error for each event, shape (lower or upper tail, condition, threshold).
+
+    The condition on the victim's own report is: none, the common label, the rare label. The threshold is random, and
+    uniform over ``ramp`` counts. The error is infinite if few groups saw the event.
+    """
+    low, high = _tails(np.concatenate([seen.sum(2, keepdims=True), seen], 2))
+    p, q = (np.stack([low[:, side], high[:, 1 - side]], 1) for side in (0, 1))
+    p, q = (ndimage.convolve1d(tail, np.ones(ramp) / ramp, mode="nearest") for tail in (p, q))
+    excess = p - delta * seen[:, 0].sum((1, 2))[:, None, None, None]
+    if ((q.sum(0) == 0) & (excess.mean(0) > excess.std(0))).any():
+        raise NoInterval("an event that is more likely than delta occurs on one data set only; epsilon can be infinite")
+    with np.errstate(all="ignore"):
+        epsilon = np.log(excess.mean(0) / q.mean(0))
+        error = (excess / excess.mean(0) - q / q.mean(0)).std(0, ddof=1) / math.sqrt(_GROUPS)  # the delta method
+        usable = np.isfinite(epsilon) & (q.sum(0) ** 2 / (q**2).sum(0) >= _GROUPS / 4)
+    return np.where(usable, epsilon, 0), np.where(usable, error, np.inf)

@@ -1,0 +1,58 @@
+"""Words for a measured epsilon, shared by ``measure`` and ``audit``. Each function takes the keys of their JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from p2p_labeldp.auditing.estimate import FLIP_RATE, UMBRELLA_SAMPLING
+from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
+
+METHODS = {
+    UMBRELLA_SAMPLING: "epsilon of the best attack found, by umbrella sampling; not a guarantee",
+    FLIP_RATE: "this method measures a parameter, the peers' flip rate, and computes epsilon; not a guarantee",
+}
+
+
+def interval(record: Mapping[str, Any]) -> str:
+    """Returns the confidence interval, rounded outwards."""
+    low, high = record["epsilon_measured_low"], record["epsilon_measured_high"]
+    return "none" if low is None else f"{places_down(low)} to {places_up(high)}"
+
+
+def percent(confidence: float) -> str:
+    """Formats a confidence."""
+    return f"{100 * confidence:.10g} %"
+
+
+def measured(record: Mapping[str, Any]) -> str:
+    """Returns the estimate with its interval, or why there is none."""
+    if record["epsilon_measured"] is None:
+        return f"no interval: {record['no_interval']}"
+    return f"{record['epsilon_measured']:.3f} ({percent(record['confidence'])} interval {interval(record)})"
+
+
+def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
+    """Returns the epsilons of an audit, each as a name and a line of text."""
+    lines = {"measured": measured(record)}
+    if record["method"]:
+        lines["method"] = METHODS[record["method"]]
+    if record["epsilon"] is not None:
+        lines["exact" if record["conformance"] else "stated"] = places_up(record["epsilon"])
+    lines["rounds"] = (
+        f"epsilon is at least {places_down(record['epsilon_lower'])} at delta {digits_up(record['delta'])},"
+        f" confidence {record['confidence']:g}; a lower bound, not a guarantee"
+    )
+    return lines | ({"finding": text} if (text := contradiction(record)) else {})
+
+
+def contradiction(record: Mapping[str, Any]) -> str | None:
+    """Returns a sentence if the whole interval, or the lower bound, is above the stated epsilon."""
+    lower, stated = max(record["epsilon_measured_low"] or 0.0, record["epsilon_lower"]), record["epsilon"]
+    if stated is None or lower <= stated:
+        return None
+    attack = f". Attack: {record['attack']}" if record["attack"] else ""
+    return (
+        f"the stated epsilon {places_up(stated)} does not hold: epsilon is at least {places_down(lower)},"
+        f" with {percent(record['confidence'])} confidence{attack}"
+    )
