@@ -63,7 +63,7 @@ class Tape:
             block[rows] = before[rows]
 
     def __getattr__(self, name: str) -> Any:
-        if name.startswith("_"):
+        if not hasattr(np.random.Generator, name) or name.startswith("_"):
             raise AttributeError(name)
         if name not in _PARAMETERS:
             raise NoInterval(f"rng.{name} cannot be replayed; use only {', '.join(_PARAMETERS)}")

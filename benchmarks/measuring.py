@@ -1,0 +1,115 @@
+"""Accuracy, coverage and cost of the measured epsilon.
+
+    python benchmarks/measuring.py sizes
+    python benchmarks/measuring.py coverage [--seeds 100] [--steps 60000] [--cases 64:0.1 256:0.1 64:0.02]
+    python benchmarks/measuring.py faults
+
+Claims; the exit status is 1 if one fails:
+
+- ``sizes``: at f = .1 and s = 8, 64, 512 and 4,096 the estimate is within 5 % of the exact epsilon. Its 99 % interval
+  holds the exact value and is narrower than 20 % of it. All four take at most 90 s of CPU time, in under 1 GB.
+- ``coverage``: the 90 % and 99 % intervals miss as seldom as they state (binomial test, level .001 each).
+- ``faults``: each planted fault's interval lies above the stated epsilon, or holds its true one; none is above that.
+"""
+
+from __future__ import annotations
+
+import argparse
+import resource
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import numpy as np
+from scipy import stats
+
+import p2p_labeldp
+from p2p_labeldp.auditing.umbrella import by_umbrella_sampling
+from p2p_labeldp.engines.population_source import PopulationSource
+
+FAULTS = Path(__file__).parents[1] / "tests" / "auditing" / "planted_faults.py"
+TRUE_EPSILONS = (
+    ("FlipsTooSeldom", 64, 0.843),
+    ("FavouredMember", 64, 1.440),
+    ("SelectsItself", 64, 0.805),
+    ("SelectsItself", 512, 0.691),
+    ("FlipsForEachRequest", 64, 1.108),
+    ("PairsShareACoin", 64, 0.935),
+    ("SometimesTrue", 64, 1.281),
+)
+"""Class, cluster size and true epsilon. All but the first were computed for a few pairs of data sets only."""
+
+
+def sizes(given: argparse.Namespace) -> Iterator[bool]:
+    first = time.process_time()
+    for size in (8, 64, 512, 4096):
+        start = time.process_time()
+        (row,) = p2p_labeldp.measure(sizes=[size], flip_probability=0.1).rows
+        low, middle, high, exact = (
+            row.epsilon_measured_low,
+            row.epsilon_measured,
+            row.epsilon_measured_high,
+            row.epsilon,
+        )
+        print(
+            f"s {size:4}  exact {exact:.4f}  measured {middle:.4f} ({low:.4f} to {high:.4f})"
+            f"  error {middle / exact - 1:+.1%}  width {(high - low) / exact:.1%}  {time.process_time() - start:.1f} s"
+        )
+        yield abs(middle / exact - 1) <= 0.05 and low <= exact <= high and high - low < 0.2 * exact
+    seconds = time.process_time() - first
+    megabytes = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / (1e6 if sys.platform == "darwin" else 1e3)
+    print(f"{seconds:.0f} s of CPU time, {megabytes:.0f} MB")
+    yield seconds <= 90 and megabytes < 1000
+
+
+def coverage(given: argparse.Namespace) -> Iterator[bool]:
+    for case in given.cases:
+        size, flip = int(case.partition(":")[0]), float(case.partition(":")[2])
+        exact = p2p_labeldp.account(cluster_size=size, flip_probability=flip).epsilon
+        engine, errors, start = (
+            PopulationSource(cluster_size=size, flip_probability=flip, seed=0),
+            [],
+            time.process_time(),
+        )
+        for seed in range(given.seeds):
+            rng = np.random.default_rng([seed, size, 2])  # as in `measure --seed`
+            found = by_umbrella_sampling(
+                engine, cluster_size=size, delta=size**-2, confidence=0.99, steps=given.steps, rng=rng
+            )
+            error = (found.epsilon_measured_high - found.epsilon_measured) / stats.t.ppf(0.995, 31)
+            errors.append((found.epsilon_measured - exact) / error)
+        held = {level: int(np.sum(np.abs(errors) <= stats.t.ppf((1 + level) / 2, 31))) for level in (0.9, 0.99)}
+        print(
+            f"s {size:4}  f {flip:<5} 90 % held {held[0.9]}, 99 % held {held[0.99]} of {given.seeds}; in standard"
+            f" errors: mean {np.mean(errors):+.2f}, spread {np.std(errors):.2f}  {time.process_time() - start:.0f} s"
+        )
+        yield all(stats.binom.cdf(count, given.seeds, level) > 0.001 for level, count in held.items())
+
+
+def faults(given: argparse.Namespace) -> Iterator[bool]:
+    for name, size, true in TRUE_EPSILONS:
+        found = p2p_labeldp.audit(cluster_size=size, mechanism=f"{FAULTS}:{name}", trials=20_000)
+        low, middle, high = found.epsilon_measured_low, found.epsilon_measured, found.epsilon_measured_high
+        print(
+            f"{name:20} s {size:3}  stated {found.epsilon:.3f}  true {true:.3f}  measured {middle:.3f}"
+            f" +- {high - middle:.3f}  {found.verdict} {', '.join(found.failed)}\n    {found.attack}"
+        )
+        yield low <= true and (low > found.epsilon or true <= high)
+
+
+def main() -> int:
+    claims = {claim.__name__: claim for claim in (sizes, coverage, faults)}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("claim", choices=claims)
+    parser.add_argument("--seeds", type=int, default=100)
+    parser.add_argument("--steps", type=int, default=60_000)
+    parser.add_argument("--cases", nargs="+", default=["64:0.1", "256:0.1", "64:0.02"], metavar="S:F")
+    given = parser.parse_args()
+    failed = list(claims[given.claim](given)).count(False)
+    print(f"{failed} claims failed" if failed else "all claims hold")
+    return int(failed > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
