@@ -39,7 +39,7 @@ def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
         lines["method"] = METHODS[record["method"]]
     if record["epsilon"] is not None:
         lines["exact" if record["conformance"] else "stated"] = places_up(record["epsilon"])
-    lines["rounds"] = (
+    lines["proved"] = (
         f"epsilon is at least {places_down(record['epsilon_lower'])} at delta {digits_up(record['delta'])},"
         f" confidence {record['confidence']:g}; a lower bound, not a guarantee"
     )

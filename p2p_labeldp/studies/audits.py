@@ -80,8 +80,9 @@ class Audited(Tabular):
 
     def __repr__(self) -> str:
         failed = f": {', '.join(self.failed)}" if self.failed else ""
-        lines = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict + failed}
-        return "\n".join(f"{name} {text}" for name, text in lines.items())
+        parts = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict + failed}
+        lines = (("measured", "method"), ("exact", "stated", "proved"), ("verdict", "finding"))
+        return "\n".join("; ".join(f"{name} {parts[name]}" for name in line if name in parts) for line in lines)
 
 
 @own_errors
