@@ -90,7 +90,7 @@ class Tape:
         return values if self._stacks else values.copy()
 
     def _first(self, name: str, arguments: dict[str, Any]) -> Array:
-        size = np.ravel(arguments.get("size"))
+        size = np.ravel(arguments.get("size", ()))
         limits = () if name == "choice" else [value for key, value in arguments.items() if key not in ("size", "dtype")]
         if size[:1].tolist() != [self._rows] or any(map(np.ndim, limits)) or not arguments.get("replace", True):
             raise NoInterval(f"rng.{name} needs a size with one row for each round, and entries that are drawn alike")

@@ -162,7 +162,8 @@ class _Chains:
             proposed = self._observe(victims if step % 4 else self._state[4])
             old, new = boost[self._state[:2]].sum(0), boost[proposed[:2]].sum(0)
             for state in (self._state, proposed):  # rejected proposals count too (waste recycling)
-                np.add.at(seen, (self.rows % _GROUPS, [[0], [1]], state[2:4], state[:2]), 1 / (old + new))
+                cells: Any = (self.rows % _GROUPS, [[0], [1]], state[2:4], state[:2])
+                np.add.at(seen, cells, 1 / (old + new))
             rejected = self._rng.random(rows) * old > new
             self._tape.undo(rejected)
             self._state = np.where(rejected, self._state, proposed)

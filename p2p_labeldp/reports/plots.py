@@ -90,7 +90,7 @@ def bands_against_size(bands: Sequence[Band], *, title: str) -> Any:
             _draw_estimates(axes["ratio"], estimated, [band.exact for band in estimated])
             axes["ratio"].set(ylabel="measured / exact")
         if "flip" in axes:
-            flips = [band.flip_probability for band in bands]
+            flips: Any = [band.flip_probability for band in bands]
             axes["flip"].plot([band.cluster_size for band in bands], flips, "o-", color="tab:purple", markersize=4)
             axes["flip"].set(ylabel="flip probability $f$ that meets the target", ylim=(0, None))
         if modelled:

@@ -152,12 +152,14 @@ def audit(
         bound = audit_count(draw, trials=trials, delta=delta or 0.0, confidence=confidence)
         failed = ("epsilon",) if bound.epsilon_lower > planned.epsilon else ()
         verdict = "fail" if failed else "pass"
-        record = dict(asdict(bound), conformance={}, threshold=1 - confidence, failed=failed, verdict=verdict)
+        record: dict[str, Any] = dict(
+            asdict(bound), conformance={}, threshold=1 - confidence, failed=failed, verdict=verdict
+        )
         return _audited(dict(record, epsilon=planned.epsilon))
     for name, value in (("epsilon", epsilon), ("honest", honest)):
         if value is not None:
             raise ConfigurationError(f"{value} given; only the mechanism masked_counts takes it", field=name)
-    resampling = functools.partial(
+    resampling: Callable[..., Any] = functools.partial(
         audit_cluster, size=cluster_size, trials=trials, steps=steps, seed=seed, drawn=drawn, progress=progress, **at
     )
     if mechanism is not None:
