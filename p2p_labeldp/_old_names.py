@@ -161,7 +161,8 @@ MODULES = {
     "network.virtual": "engines.virtual",
     "network.zygote": "engines.processes.zygote",
     "network_source": "engines.peer_source",
-    "own_mechanism": "studies.measuring.own_mechanism",
+    "own_mechanism": "studies.own_mechanism",
+    "studies.measuring.own_mechanism": "studies.own_mechanism",
     "owndata": "data.user_tables",
     "owndata.classes": "data.user_tables.label_column",
     "owndata.columns": "data.user_tables.feature_columns",
@@ -259,6 +260,7 @@ DEFINITIONS: dict[str, dict[str, str]] = {
     "cli.peer": {
         "address_of": "cli.options.peer_address",
     },
+    **{module: {"MechanismKind": "results.central_mechanisms"} for module in ("config", "config.sections")},
     "engines.fault_simulation.scenario": {
         "AFTERWARDS": "engines.fault_simulation.scenario_run",
         "AGAIN_SECONDS": "engines.fault_simulation.scenario_run",
@@ -336,6 +338,13 @@ DEFINITIONS: dict[str, dict[str, str]] = {
         "claimed": "results.run_directory",
     },
     "results.statement.check_result": {"cause": "errors"},
+    "studies.comparing.methods": {
+        "Method": "mechanisms.kinds:Kind",
+        **dict.fromkeys(("NOISY", "ONE_LABEL"), "mechanisms.kinds"),
+        **dict.fromkeys(("ONE_STAGE", "TWO_STAGE"), "mechanisms.staged_rr"),
+        **{k.upper(): f"mechanisms.{k}:KIND" for k in ("resampling", "masked_counts", "uniform_rr", "cluster_rr")},
+        "NONE": "mechanisms.no_privacy:KIND",
+    },
     "studies": {
         "ARGUMENTS": "studies.arguments",
     },

@@ -11,9 +11,9 @@ from p2p_labeldp.cli.output import answers, table_notes
 
 HELP = """Compare mechanisms on your table or a data set.
 
-The mechanisms are resampling (Algorithm 2), masked counts, RRWithPrior in one and two stages, UniformRR, ClusterRR,
-DP-SGD and no privacy, all at the same epsilon. Each one runs several times on the population engine, each time with new
-held-out rows and random choices. The confidence interval of the mean accuracy accounts for rows that trials share.
+All mechanisms of `run` are compared with DP-SGD and with no privacy, at the same epsilon. --mechanism FILE.py:NAME adds
+your own. Each one runs several times on the population engine, each time with new held-out rows and random choices. The
+confidence interval of the mean accuracy accounts for rows that trials share.
 
 The same epsilon does not mean the same protection. The table says against whom epsilon holds, which party sees the true
 labels, and what is released.
@@ -51,6 +51,7 @@ def command(
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
     read: data_source.Read = None,
     sheet: data_source.Sheet = None,
+    mechanism: data_source.Mechanism = None,
 ) -> None:
     """Runs ``p2p-labeldp compare``, which ``HELP`` describes."""
     source = data_source.asked(
@@ -73,13 +74,13 @@ def command(
 
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.reports.terminal import comparison_table
-    from p2p_labeldp.studies import comparing
+    from p2p_labeldp.studies import comparing, own_mechanism
 
     def say(number: int) -> None:
         if not quiet:
             typer.echo(f"trial {number} of {trials}", err=True)
 
-    chosen = source.config
+    chosen, kind = source.config, None if mechanism is None else own_mechanism.kind_of(mechanism)
     with answers.refusing(**source.options):
         comparing.check(chosen, seed=source.seed, trials=trials)
         if source.own:
@@ -87,6 +88,8 @@ def command(
             if not quiet and not source.fixed:
                 typer.echo(f"note: {table_notes.sentence(found, noise=True)}", err=True)
         with progress.long_step("comparing the mechanisms", say=not quiet):  # DP-SGD runs after all trials
-            done = comparing.compare(chosen, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say)
+            done = comparing.compare(
+                chosen, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say, kind=kind
+            )
     record = comparing.plain(done)
     answers.answer(record, *(() if as_json else comparison_table.compared(record, title=source.title)), as_json=as_json)

@@ -42,7 +42,7 @@ Examples:
     p2p-labeldp run breast-cancer --dashboard
     p2p-labeldp run digits --engine population --seed 7 --json
     p2p-labeldp run --set mechanism.target_epsilon=0.5 --set data.peers=200 --out runs/half
-    p2p-labeldp run digits --engine population --set mechanism.kind=cluster_rr
+    p2p-labeldp run digits --engine population --mechanism cluster_rr
     p2p-labeldp run --csv patients.csv --label diagnosis --epsilon 1 --suggest
     p2p-labeldp run --csv patients.csv --label diagnosis --epsilon 1 --out runs/patients
 """
@@ -92,8 +92,15 @@ def command(
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
     read: data_source.Read = None,
     sheet: data_source.Sheet = None,
+    mechanism: data_source.Mechanism = None,
 ) -> None:
     """Runs ``p2p-labeldp run``, which ``HELP`` describes."""
+    kind = None
+    if mechanism is not None:
+        from p2p_labeldp.studies import own_mechanism
+
+        kind = own_mechanism.kind_of(mechanism)
+        overrides = [*(overrides or []), f"mechanism.kind={kind.key}"]
     source = data_source.asked(
         configuration,
         csv=csv,
@@ -122,7 +129,7 @@ def command(
     from p2p_labeldp.results import result, run_directory
 
     clustered = None
-    with renaming_field(source.options):
+    with renaming_field({**source.options, **({"mechanism.kind": "--mechanism"} if mechanism else {})}):
         experiment.check_engine(engine)
         check_watchable(dashboard, engine)
         if source.own:
@@ -142,14 +149,20 @@ def command(
                 if not quiet:
                     typer.echo(f"note: {table_notes.sentence(suggestion, noise=noise)}", err=True)
         with run_directory.claimed(out) if out is not None else nullcontext() as directory:
-            kind = "private" if seed is None else "study"
+            privacy = "private" if seed is None else "study"
             with (
-                dashboard_at(dashboard, title=source.title, kind=kind, say=say) as page,
+                dashboard_at(dashboard, title=source.title, kind=privacy, say=say) as page,
                 nullcontext(None) if quiet else progress.watching(sys.stderr) as watcher,
             ):
                 both = progress.Several(watcher, page)
                 done = experiment.run(
-                    chosen, engine=engine, seed=seed, progress=both, data_directory=data_dir, clustered=clustered
+                    chosen,
+                    engine=engine,
+                    seed=seed,
+                    progress=both,
+                    data_directory=data_dir,
+                    clustered=clustered,
+                    kind=kind,
                 )
                 if page is not None:
                     page.finished(done.result)

@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Protocol
 import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms import kinds
 
 
 class Rule(Protocol):
@@ -76,6 +77,17 @@ class OneOf:
 
     def admits(self, value: Any) -> bool:
         return isinstance(value, str) and value in self.words
+
+
+class MechanismKey:
+    """Rule that allows the keys of the table of mechanisms, and ``own`` as runs of a user's mechanism save it."""
+
+    def text(self) -> str:
+        return "one of " + ", ".join(kinds.table())
+
+    def admits(self, value: Any) -> bool:
+        # The default does not wait for the table, which imports NumPy.
+        return isinstance(value, str) and (value in (kinds.RESAMPLING, kinds.OWN) or value in kinds.table())
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ virtual_network.py  that network; faults.py has the faults that it can inject
 processes/          with a process for each peer
 fault_simulation/   on the same network with injected faults, to check the protocol
 
-``population_source`` and ``peer_source`` run the many rounds that an audit needs.
+``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs.
 """
 
 from __future__ import annotations

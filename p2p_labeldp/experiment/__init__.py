@@ -16,7 +16,7 @@ sizes only.
 
 from __future__ import annotations
 
-from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine
+from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind
 from p2p_labeldp.experiment.deployed_learner import learn_from_peers
 from p2p_labeldp.experiment.preparation import (
     PUBLIC_SEED,
@@ -51,5 +51,6 @@ __all__ = [
     "run",
     "split_of",
     "versions",
+    "with_kind",
     "yardsticks",
 ]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -52,16 +51,21 @@ class CentralRelease:
 
 
 def play(
-    mechanism: LabelMechanism,
-    labels: npt.NDArray[np.integer[Any]],
+    mechanism: LabelMechanism | MaskedFeatureSums,
+    labels: Labels,
     clusters: npt.NDArray[np.int64],
     *,
     seed: int | None,
+    features: npt.NDArray[np.float64] | None = None,
 ) -> CentralRelease:
     """Releases all labels, with random choices from the seed, or from the operating system if it is None.
 
-    Clusters must be numbered from 0, and none may be empty.
+    Clusters must be numbered from 0, and none may be empty. Only masked feature sums need the ``features``.
     """
+    if isinstance(mechanism, MaskedFeatureSums):
+        assert features is not None
+        labels = model_labels(mechanism, features, labels, seed=seed)
+        return CentralRelease(mechanism=mechanism, clusters=clusters, labels=labels, targets=None)
     count = int(clusters.max()) + 1
     rng = randomness.curator(seed)
     if isinstance(mechanism, MaskedCounts):

@@ -4,39 +4,51 @@ from __future__ import annotations
 
 import math
 
+import msgspec
+
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_system
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.mechanisms import randomized_response
+from p2p_labeldp.mechanisms import kinds, randomized_response
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results import central_mechanisms
 
-ENGINES = ("processes", "virtual", "population")
+ENGINES = table.ENGINES
 MAX_PROCESSES = 1500
 """Largest number of peer processes for a user's table. Their round takes a few minutes on two cores."""
 
 
 def check_engine(engine: str) -> str:
     """Returns ``engine`` if there is one of that name, and this system can run it."""
-    if engine == "processes":
+    if table.named(engine).has_processes:
         check_system()
-    return known_engine(engine)
+    return engine
 
 
 def known_engine(engine: str) -> str:
     """Returns ``engine`` if there is one of that name. Deployed rounds are planned as ``processes`` on any system."""
-    if engine not in ENGINES:
-        raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="engine")
+    table.named(engine)
     return engine
 
 
+def with_kind(config: Config, kind: Kind | None) -> Config:
+    """Returns the configuration with the key of ``kind``, which is a user's mechanism or an entry of the table."""
+    if kind is None:
+        return config
+    if kind.key != kinds.OWN and kind != kinds.named(kind.key):
+        raise ConfigurationError(f"this {kind.key!r} is not that of the table; use the key 'own'", field="kind")
+    return msgspec.structs.replace(config, mechanism=msgspec.structs.replace(config.mechanism, kind=kind.key))
+
+
 def supported(config: Config, engine: str) -> None:
-    kind = config.mechanism.kind
+    kind, has_peers = config.mechanism.kind, table.named(engine).has_peers
     if engine != "virtual":
         config.conditions.refuse()
-    if kind not in central_mechanisms.RUN_BY_PEERS and engine != "population":
+    if has_peers and kind not in central_mechanisms.RUN_BY_PEERS:
         raise ConfigurationError(
             f"{kind!r} given; peers run only 'resampling' and 'masked_counts'; for other kinds add --engine population",
             field="mechanism.kind",
@@ -46,14 +58,14 @@ def supported(config: Config, engine: str) -> None:
             f"{PERMUTE!r} given with mechanism.kind {kind!r}, which exchanges nothing; use kind 'resampling'",
             field="exchange.kind",
         )
-    if config.exchange.kind == PERMUTE and engine != "population":
+    if config.exchange.kind == PERMUTE and has_peers:
         raise ConfigurationError(
             f"{PERMUTE!r} given; peers can only 'resample'; a trusted shuffler needs the population engine",
             field="exchange.kind",
         )
     for name in ("epsilon", "local_epsilon", "colluders", "colluder_epsilon"):
         # This engine does not enforce peer limits. Refuse the run instead of ignoring the limit.
-        if engine == "population" and getattr(config.policy, name) is not None:
+        if not has_peers and getattr(config.policy, name) is not None:
             raise ConfigurationError(
                 f"{getattr(config.policy, name)} given, but this engine has no peers that enforce limits; remove the "
                 "limit or change --engine",
@@ -106,7 +118,7 @@ def rows(config: Config, peers: int, engine: str) -> None:
             field="clusters.count",
         )
     processes = -(-peers // config.network.peers_per_process)
-    if engine == "processes" and processes > MAX_PROCESSES:
+    if table.named(engine).has_processes and processes > MAX_PROCESSES:
         packed = -(-peers // MAX_PROCESSES)
         raise ConfigurationError(
             f"{peers} rows for training would be {processes} processes, more than {MAX_PROCESSES}; use --engine"

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TypedDict
 
+from p2p_labeldp.engines import table
 from p2p_labeldp.events import Counted
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
-from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import central_mechanisms, feature_sums, masked_rounds, round_guarantees
+from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 
@@ -30,12 +30,9 @@ def guarantees_of(prepared: Prepared, rosters: Sequence[CollectedRoster], counte
     if mechanism is None:
         clusters = round_guarantees.of_clusters(rosters, config, classes)
         views = round_guarantees.of_views(rosters, clusters, config, classes)
-    elif isinstance(mechanism, MaskedCounts) and prepared.engine != "population":
+    elif isinstance(mechanism, MaskedCounts) and table.named(prepared.engine).has_peers:
         groups, views = masked_rounds.of_rosters(mechanism, {roster.cluster: roster.size for roster in rosters})
         clusters = masked_rounds.of_clusters(groups, counted)
-    elif isinstance(mechanism, MaskedFeatureSums):
-        clusters, views = feature_sums.guarantees(mechanism, prepared.sizes.tolist())
     else:
-        clusters = central_mechanisms.of_clusters(mechanism, prepared.sizes.tolist())
-        views = central_mechanisms.of_views(mechanism, prepared.sizes.tolist())
+        clusters, views = central_mechanisms.guarantees(prepared.kind, mechanism, prepared.sizes.tolist())
     return Guarantees(clusters=clusters, views=views, groups=groups, sums=[list(one.counts) for one in counted])

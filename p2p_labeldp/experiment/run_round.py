@@ -17,18 +17,17 @@ import numpy.typing as npt
 
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.engines import population, virtual
+from p2p_labeldp.engines import population, table, virtual
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
 from p2p_labeldp.experiment import central_release, conditions
 from p2p_labeldp.experiment.preparation import Prepared
-from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
-from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.results import round_guarantees
+from p2p_labeldp.results.central_mechanisms import AnyMechanism
 from p2p_labeldp.results.result import ConditionsResult, Noisy, count_outcomes
 from p2p_labeldp.results.statement import Basis, Engine
 
@@ -77,12 +76,14 @@ class RoundResult:
 
 def play(prepared: Prepared, progress: Progress) -> RoundResult:
     """Runs the round on the chosen engine."""
-    return _population(prepared) if prepared.engine == "population" else _peers(prepared, progress)
+    return _peers(prepared, progress) if table.named(prepared.engine).has_peers else _population(prepared)
 
 
 def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
     """Runs the round with peers that exchange messages."""
-    played = virtual.play(prepared.study) if prepared.engine == "virtual" else _processes(prepared, progress)
+    played = (
+        _processes(prepared, progress) if table.named(prepared.engine).has_processes else virtual.play(prepared.study)
+    )
     return RoundResult(
         facts=played.facts,
         outcomes=count_outcomes(played.facts, len(prepared.study)),
@@ -206,16 +207,10 @@ def _population(prepared: Prepared) -> RoundResult:
     )
 
 
-def _central(prepared: Prepared, mechanism: LabelMechanism | MaskedFeatureSums) -> RoundResult:
+def _central(prepared: Prepared, mechanism: AnyMechanism) -> RoundResult:
     """Releases all labels at once. No peer abstains, because none waits for another."""
     began, study = time.monotonic(), prepared.study
-    if isinstance(mechanism, MaskedFeatureSums):
-        labels = central_release.model_labels(mechanism, study.features, study.labels, seed=study.seed)
-        played = central_release.CentralRelease(
-            mechanism=mechanism, clusters=prepared.clusters, labels=labels, targets=None
-        )
-    else:
-        played = central_release.play(mechanism, study.labels, prepared.clusters, seed=study.seed)
+    played = central_release.play(mechanism, study.labels, prepared.clusters, seed=study.seed, features=study.features)
     return RoundResult(
         facts=_LazyEvents(played.facts),
         outcomes={Outcome.REPORTED.value: len(study)},

@@ -20,7 +20,9 @@ from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
 from p2p_labeldp.experiment import config_checks, preparation, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.run_round import Progress, Release, Silence
+from p2p_labeldp.mechanisms.kinds import OWN, Kind
 from p2p_labeldp.results import saved_model, statement
+from p2p_labeldp.results.central_mechanisms import AnyMechanism
 from p2p_labeldp.results.result import Accuracy, Noisy, Result
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import Basis
@@ -56,6 +58,7 @@ class Run:
         reading: How the columns of a user's table were read; None for other data.
         missed: If no peer reported, the number of peers that missed a deadline or crashed. The round has then failed.
             Under simulated conditions that is a result, and the number is 0.
+        mechanism: The mechanism; None where labels are resampled.
     """
 
     result: Result
@@ -67,6 +70,7 @@ class Run:
     yardsticks: Callable[[], tuple[float, float]] | None = None
     reading: TableReading | None = None
     missed: int = 0
+    mechanism: AnyMechanism | None = None
 
 
 def run(
@@ -78,6 +82,7 @@ def run(
     table: UserTable | None = None,
     data_directory: str | None = None,
     clustered: Clustered | None = None,
+    kind: Kind | None = None,
 ) -> Run:
     """Prepares an experiment, runs its round, trains a model and measures it.
 
@@ -90,6 +95,7 @@ def run(
         table: A user's table, in place of the configured data.
         data_directory: As in ``prepare``.
         clustered: As in ``prepare``.
+        kind: As in ``prepare``.
 
     Raises:
         ConfigurationError: The configuration is invalid; nothing was started.
@@ -104,8 +110,9 @@ def run(
             field="policy.enrolment_key",
         )
     prepared = preparation.prepare(
-        config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered
+        config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered, kind=kind
     )
+    config, kind = prepared.config, prepared.kind
     progress.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
     played = run_round.play(prepared, progress)
     progress.learning()
@@ -134,7 +141,7 @@ def run(
         versions=versions(),
         unverified=not prepared.split.verified,
         reports=played.noisy.reports() if config.output.reports else None,
-        notes=list(prepared.notes),
+        notes=[*prepared.notes, *[kind.explanation] * (kind.key == OWN)],
         clock=config.network.clock if engine == "processes" else None,
         conditions=played.conditions,
         verdict=training.judged(
@@ -151,6 +158,7 @@ def run(
         model=model,
         yardsticks=partial(training.yardsticks, prepared) if accuracy.held_out else None,
         reading=prepared.reading,
+        mechanism=prepared.mechanism,
         missed=0
         if engine == "population" or played.conditions
         else missed_deadlines(played.facts, too_small=too_small),

@@ -1,5 +1,5 @@
 """Mechanisms that randomize labels, and exact noise. A mechanism is a function of values and randomness without side
-effects.
+effects. ``kinds`` has the table of all mechanisms.
 
 For peers, Algorithm 2 of the paper: ``randomized_response``, then ``resampling``.
 

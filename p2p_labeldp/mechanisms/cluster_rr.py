@@ -32,6 +32,7 @@ import numpy as np
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.mechanisms.interface import Labels, Released, draw_words, members_of
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.mechanisms.probability_floor import Distribution, floor_of, floored
 from p2p_labeldp.mechanisms.randomized_response import check_classes
@@ -191,3 +192,19 @@ class ClusterRR:
             "redraw_probability": self.redraw_probability,
             "correction": self.correction,
         }
+
+
+KIND = Kind(
+    key="cluster_rr",
+    name="ClusterRR",
+    trusted="a curator",
+    against="everybody but the curator",
+    releases="noisy labels, noisy label shares of clusters",
+    create=ClusterRR.calibrated,
+    settings=("floor", "noise_share"),
+    method="bound: noisy counts, then redrawn labels; the curator apart",
+    explanation="A trusted curator collects the true labels. It counts them in each cluster, adds random noise to the"
+    " counts, and randomly replaces labels by ones that are frequent in the cluster. The learner trains a model on the"
+    " result.",
+    order=50,
+)

@@ -28,6 +28,7 @@ import numpy.typing as npt
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.mechanisms.noise_shares import MAX_SCALE, WORDS_AT_ONCE, polya
 from p2p_labeldp.mechanisms.randomized_response import check_classes
@@ -327,3 +328,19 @@ def nearest_distributions(counts: npt.NDArray[np.int64], sizes: npt.NDArray[np.i
 def _exact(share: float) -> Fraction:
     """Converts a float to the exact decimal number that it prints as, for example 0.1 to 1/10."""
     return Fraction(repr(float(share)))
+
+
+KIND = Kind(
+    key="masked_counts",
+    name="masked counts",
+    trusted="nobody",
+    against="the learner with 5 % of the peers",
+    releases="noisy label counts of clusters",
+    create=MaskedCounts.calibrated,
+    settings=("tolerated_loss", "colluding_share", "one_group"),
+    explanation="Each participant adds random noise to its own label. Participants with similar features add up these"
+    " values in such a way that only the sum becomes known: about how many of them have each label. The learner trains"
+    " a model on these numbers.",
+    by_peers=True,
+    order=20,
+)

@@ -17,6 +17,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.interface import Labels
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.mechanisms.noise_shares import check_gaussian_sum, gaussian_noise
 from p2p_labeldp.randomness import ShareWords
@@ -94,3 +95,16 @@ class MaskedFeatureSums:
         sums = np.stack([rows[labels == label].sum(axis=0) for label in range(self.num_classes == 2, self.num_classes)])
         noise = gaussian_noise(self.share_variance, words, members=len(rows), length=self.numbers(rows.shape[1] - 1))
         return np.asarray(sums + noise.reshape(sums.shape))
+
+
+KIND = Kind(
+    key="masked_feature_sums",
+    name="masked feature sums",
+    trusted="nobody",
+    against="the learner with 5 % of the peers",
+    releases="noisy sums of each class's features",
+    explanation="Each participant writes its features under its own label and adds random noise. All participants add"
+    " up these values in such a way that only the sum becomes known: about what is typical of the people with each"
+    " label. The learner trains a model on this sum.",
+    order=25,
+)

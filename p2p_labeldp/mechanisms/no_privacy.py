@@ -5,11 +5,12 @@ from __future__ import annotations
 import math
 import random
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, ClassVar
 
 import numpy as np
 
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 
 
@@ -22,9 +23,15 @@ class NoPrivacy:
     """
 
     num_classes: int
+    flip_probability: ClassVar[float] = 0.0
 
     def __post_init__(self) -> None:
         check_classes(self.num_classes)
+
+    @classmethod
+    def calibrated(cls, *, num_classes: int, epsilon: float) -> NoPrivacy:
+        """Returns the mechanism, which meets no target ``epsilon``."""
+        return cls(num_classes=num_classes)
 
     @property
     def epsilon(self) -> float:
@@ -44,3 +51,16 @@ class NoPrivacy:
     def summary(self) -> dict[str, Any]:
         """Returns the number of classes, with epsilon infinity and delta 0."""
         return {"epsilon": self.epsilon, "delta": 0.0, "num_classes": self.num_classes}
+
+
+KIND = Kind(
+    key="none",
+    name="no privacy",
+    trusted="everybody",
+    against="nobody",
+    releases="the labels as they are",
+    create=NoPrivacy.calibrated,
+    method="no mechanism",
+    explanation="The labels were used unchanged. There is no protection.",
+    order=90,
+)

@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.kinds import Kind
 
 MAX_SIZE = 1 << 32  # mate_indices multiplies 32-bit halves
 INDEX_BIAS = 2.0**-64  # total variation distance from uniform, for each draw and member
@@ -51,3 +52,16 @@ def mate_indices(words: npt.NDArray[np.uint64], sizes: int | npt.NDArray[np.inte
     low = (words & np.uint64(0xFFFFFFFF)) * factor  # below 2^64, since size < 2^32
     indices: npt.NDArray[np.uint64] = ((words >> half) * factor + (low >> half)) >> half
     return indices
+
+
+KIND = Kind(
+    key="resampling",
+    name="Algorithm 2",
+    trusted="nobody",
+    against="the learner alone",
+    explanation="Each participant has one label and changes it with a small probability before it leaves their program."
+    " Participants with similar features form a cluster. Each participant then forwards the changed label of one random"
+    " member of the cluster, encrypted for the learner. The learner trains a model on these labels.",
+    by_peers=True,
+    order=10,
+)

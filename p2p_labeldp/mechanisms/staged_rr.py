@@ -24,6 +24,7 @@ import numpy.typing as npt
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.cluster_rr import NOISE_SHARE, ClusterRR
 from p2p_labeldp.mechanisms.interface import Labels, Released, draw_words, members_of
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.mechanisms.rr_with_prior import RRWithPrior
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR, check_level
@@ -157,3 +158,27 @@ class TwoStageRR:
             "first_share": self.first_share,
             "redraw_probability": self._first.redraw_probability,
         }
+
+
+ONE_STAGE = Kind(
+    key="one_stage_rr",
+    name="RRWithPrior, 1 stage",
+    trusted="a curator",
+    against="everybody but the curator",
+    create=OneStageRR.calibrated,
+    method="bound: noisy counts, then redrawn labels; the curator apart",
+    explanation="A trusted curator counts the true labels of each cluster and adds random noise to the counts. It then"
+    " randomly replaces labels by ones that are frequent in the cluster. The learner trains a model on the result.",
+    order=60,
+)
+TWO_STAGE = Kind(
+    key="two_stage_rr",
+    name="RRWithPrior, 2 stages",
+    trusted="nobody",
+    against="everybody",
+    releases="noisy labels, released in two stages",
+    create=TwoStageRR,
+    explanation="Half of the participants randomly change their labels first. The others then randomly replace theirs"
+    " by labels that seem frequent in their cluster. The learner trains a model on the result.",
+    order=30,
+)

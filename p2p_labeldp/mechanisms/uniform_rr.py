@@ -19,6 +19,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import check_number
 from p2p_labeldp.mechanisms.interface import Labels, Released, Words, draw_words, members_of
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.mechanisms.probability_floor import uniform
 from p2p_labeldp.mechanisms.randomized_response import check_classes
@@ -110,3 +111,16 @@ class UniformRR:
             "keep_probability": self.keep_probability,
             "correction": self.correction,
         }
+
+
+KIND = Kind(
+    key="uniform_rr",
+    name="UniformRR",
+    trusted="nobody",
+    against="everybody",
+    create=UniformRR.calibrated,
+    method="exact: randomized response",
+    explanation="Each participant's label is replaced, with some probability, by a random one. The learner trains a"
+    " model on the result.",
+    order=40,
+)

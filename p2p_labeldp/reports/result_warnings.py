@@ -37,6 +37,8 @@ def due(result: Result) -> list[Caution]:
 def _due(result: Result) -> Iterator[Caution]:
     views = {view.view: view for view in result.views}
     learner, everyone = views.get("learner"), views.get("learner+all")
+    if result.claim:
+        yield Caution(code="claimed", text=f"The guarantee is {result.claim}. noisy.csv can have true labels.")
     if result.study:
         yield Caution(
             code="study",

@@ -54,7 +54,7 @@ def protections(result: Result) -> list[Protection]:
     found, mechanism = [], _mechanism(result)
     for stored, shown in zip(result.views, ordered(result.views), strict=True):
         name, sees = explanations.adversary(stored.view, mechanism)
-        method = plain_method(stored.method)
+        method = result.claim or plain_method(stored.method)
         if method == "exact" and shown != stored:
             method = _BOUND
         found.append(Protection(adversary=name, sees=sees, guarantee=shown, method=method))
@@ -93,6 +93,7 @@ def privacy(result: Result) -> list[str]:
         return ["The labels have no privacy: the learner can learn them."]
     the, verb = ("Without a seed, the", "would be") if result.study else ("The", "is")
     alone = f"{the} epsilon against the learner alone {verb} {_at_delta(learner)}."
+    alone += f" Every epsilon here is {result.claim}." * bool(result.claim)
     if "curator" in views:
         return [alone, "There is no local epsilon: a trusted curator sees the true labels."]
     if local is None or math.isinf(local.epsilon):

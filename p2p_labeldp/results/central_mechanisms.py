@@ -1,116 +1,113 @@
-"""Creates the configured mechanism, if it is not resampling, and states its guarantees.
+"""Guarantees of every mechanism but resampling: by cluster, by adversary, and as an accountant's entry.
 
-``mechanism.kind`` is ``uniform_rr`` (each label is randomized alone), ``cluster_rr`` (a curator redraws labels from
-noisy distributions of the clusters), ``masked_counts`` (members add up labels and noise under masks) or ``none``. Delta
-is always 0. All adversaries have the same epsilon, because it holds even if an adversary knows all other labels. There
-are two exceptions: the curator sees the true labels, and masked counts lack noise if more members are malicious than
-planned for.
+A mechanism has one epsilon at delta = 0 against all adversaries, because it holds even if an adversary knows all other
+labels. There are two exceptions: a curator sees the true labels, and masked sums lack noise if more members are
+malicious than planned for. The guarantee of a user's mechanism is only its claim.
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from typing import Any, Literal, TypeAlias
 
 from p2p_labeldp.accounting import masked_sums
-from p2p_labeldp.config import Config
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
+from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, MaskedSums, PureRelease
+from p2p_labeldp.config import Config, Mechanism
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.mechanisms import kinds, masked_counts
 from p2p_labeldp.mechanisms.interface import LabelMechanism
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
-from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
-from p2p_labeldp.mechanisms.uniform_rr import UniformRR
-from p2p_labeldp.results import masked_rounds
-from p2p_labeldp.results.result import ClusterResult, ViewResult
+from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums, squared_sensitivity
+from p2p_labeldp.results import feature_sums, masked_rounds
+from p2p_labeldp.results.result import CLAIMED, ClusterResult, ViewResult
 
-RESAMPLING = "resampling"
-"""Name of the default mechanism, Algorithm 2 of the paper."""
-MASKED_COUNTS = "masked_counts"
-RUN_BY_PEERS = RESAMPLING, MASKED_COUNTS
+AnyMechanism: TypeAlias = LabelMechanism | MaskedFeatureSums
+RESAMPLING, MASKED_COUNTS = kinds.RESAMPLING, masked_counts.KIND.key
+RUN_BY_PEERS = tuple(key for key, kind in kinds.table().items() if kind.by_peers)
+MechanismKind: Any = Literal[tuple(kinds.table())]
 
 
-def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
-    """Returns the configured mechanism.
+def created(kind: Kind, chosen: Mechanism, *, num_classes: int, peers: int) -> AnyMechanism:
+    """Returns the mechanism of a kind other than resampling, with the settings ``chosen``.
 
     Raises:
-        ConfigurationError: ``mechanism.target_epsilon`` or ``mechanism.floor`` is impossible for this number of
-            classes.
+        ConfigurationError: A setting is impossible for this number of classes or peers.
     """
-    chosen = config.mechanism
-    if chosen.kind == "none":
-        return NoPrivacy(num_classes=num_classes)
-    if chosen.kind == "masked_feature_sums":
-        raise ConfigurationError(
-            f"{chosen.kind!r} given; this mechanism needs features, so use `run` or simulate()", field="mechanism.kind"
-        )
-    assert chosen.target_epsilon is not None  # these kinds cannot have a flip probability
-    try:
-        if chosen.kind == "uniform_rr":
-            return UniformRR.calibrated(num_classes=num_classes, epsilon=chosen.target_epsilon)
-        if chosen.kind == MASKED_COUNTS:
-            return MaskedCounts.calibrated(
-                num_classes=num_classes,
-                epsilon=chosen.target_epsilon,
-                tolerated_loss=chosen.tolerated_loss,
-                colluding_share=chosen.colluding_share,
-                one_group=chosen.one_group,
-            )
-        return ClusterRR.calibrated(
-            num_classes=num_classes,
-            epsilon=chosen.target_epsilon,
-            floor=chosen.floor,
-            noise_share=chosen.noise_share,
-        )
-    except ConfigurationError as exc:
-        key = "target_epsilon" if exc.field == "epsilon" else exc.field
-        raise ConfigurationError(str(exc).removeprefix(f"{exc.field}: "), field=f"mechanism.{key}") from exc
+    if kind.create is None:
+        return feature_sums.configured(chosen, num_classes=num_classes, peers=peers)
+    settings = {key: getattr(chosen, key) for key in kind.settings}
+    with renaming_field({"epsilon": "mechanism.target_epsilon"} | {key: f"mechanism.{key}" for key in settings}):
+        mechanism: LabelMechanism = kind.create(num_classes=num_classes, epsilon=chosen.target_epsilon, **settings)
+    return mechanism
+
+
+def mechanism_of(config: Config, num_classes: int, kind: Kind | None = None) -> LabelMechanism:
+    """Returns the configured mechanism, or that of ``kind``. It must need nothing but labels and clusters."""
+    kind = kind or kinds.named(config.mechanism.kind)
+    if kind.create is None:
+        raise ConfigurationError(f"{kind.key!r} given; use `run` or simulate() for it", field="mechanism.kind")
+    return created(kind, config.mechanism, num_classes=num_classes, peers=0)  # type: ignore[return-value]  # of labels
+
+
+def guarantees(
+    kind: Kind, mechanism: AnyMechanism, sizes: Sequence[int]
+) -> tuple[list[ClusterResult], list[ViewResult]]:
+    """Returns two lists: the guarantee of each cluster, and the guarantee against each adversary."""
+    if isinstance(mechanism, MaskedFeatureSums):
+        return feature_sums.guarantees(mechanism, sizes)
+    return of_clusters(mechanism, sizes), of_views(mechanism, sizes, kind)
 
 
 def of_clusters(mechanism: LabelMechanism, sizes: Sequence[int]) -> list[ClusterResult]:
     """Returns the guarantee of each cluster. Only the local epsilon can depend on the size."""
     local = [math.inf if mechanism.needs_curator else mechanism.epsilon] * len(sizes)
-    if isinstance(mechanism, MaskedCounts):
-        local = _with_everyone(mechanism, sizes)
+    if isinstance(mechanism, MaskedCounts):  # the learner colludes with all other peers in the same masked sum
+        groups = mechanism.groups(sizes)
+        known = {group: masked_sums.local_epsilon(mechanism, group) for group in set(groups.values())}
+        local = [known[groups[cluster]] if cluster in groups else 0.0 for cluster in range(len(sizes))]
+    flip, epsilon = getattr(mechanism, "flip_probability", None), mechanism.epsilon
     return [
-        ClusterResult(
-            id=cluster,
-            size=size,
-            flip_probability=_flip(mechanism),
-            epsilon=mechanism.epsilon,
-            delta=0.0,
-            local_epsilon=local[cluster],
-        )
-        for cluster, size in enumerate(sizes)
+        ClusterResult(id=i, size=size, flip_probability=flip, epsilon=epsilon, delta=0.0, local_epsilon=local[i])
+        for i, size in enumerate(sizes)
     ]
 
 
-def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = ()) -> list[ViewResult]:
-    """Returns the guarantee against each adversary. Only ``masked_counts`` needs the cluster ``sizes``."""
-    if isinstance(mechanism, MaskedCounts):
+def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = (), kind: Kind | None = None) -> list[ViewResult]:
+    """Returns the guarantee against each adversary. Only ``masked_counts`` needs the cluster ``sizes``.
+
+    The default of ``kind`` is the one in the table that creates the mechanism's class.
+    """
+    by_class = {getattr(one.create, "__self__", one.create): one for one in kinds.table().values()}
+    kind = kind or by_class.get(type(mechanism))
+    if kind is None or kind.key == kinds.OWN:
+        method = curator = CLAIMED.format(type(mechanism).__name__ if kind is None else kind.name)
+    elif isinstance(mechanism, MaskedCounts):
         return masked_rounds.views(mechanism, set(mechanism.groups(sizes).values()))
-    method = "no mechanism"
-    if isinstance(mechanism, UniformRR):
-        method = "exact: randomized response"
-    elif mechanism.needs_curator:
-        method = "bound: noisy counts, then redrawn labels; the curator apart"
+    else:
+        method, curator = kind.method, "trusted: counts the true labels"
     views = [
-        ViewResult(view=view, epsilon=mechanism.epsilon, delta=0.0, method=method)
-        for view in ("learner", "learner+all")
+        ViewResult(view=view, epsilon=mechanism.epsilon, delta=0.0, method=method) for view in (LEARNER, EVERYBODY)
     ]
-    if mechanism.needs_curator:
-        views.append(ViewResult(view="curator", epsilon=math.inf, delta=0.0, method="trusted: counts the true labels"))
-    return views
+    return views + [ViewResult(view="curator", epsilon=math.inf, delta=0.0, method=curator)] * mechanism.needs_curator
 
 
-def _with_everyone(mechanism: MaskedCounts, sizes: Sequence[int]) -> list[float]:
-    """Returns each cluster's epsilon if the learner colludes with all other peers in the same masked sum."""
-    groups = mechanism.groups(sizes)
-    known = {group: masked_sums.local_epsilon(mechanism, group) for group in set(groups.values())}
-    return [known[groups[cluster]] if cluster in groups else 0.0 for cluster in range(len(sizes))]
-
-
-def _flip(mechanism: LabelMechanism) -> float | None:
-    """Returns the flip probability, or None if it depends on the cluster."""
-    if isinstance(mechanism, UniformRR):
-        return mechanism.flip_probability
-    return 0.0 if isinstance(mechanism, NoPrivacy) else None
+def ledger_entry(
+    kind: Kind, mechanism: AnyMechanism, views: Sequence[ViewResult], *, features: int
+) -> MaskedSums | PureRelease | None:
+    """Returns an accountant's entry for a release with these guarantees; None if it has no privacy."""
+    if isinstance(mechanism, MaskedFeatureSums):
+        norm, numbers = math.sqrt(squared_sensitivity(mechanism.num_classes)) / 2, mechanism.numbers(features)
+        return MaskedSums.of(mechanism.group, share_variance=mechanism.share_variance, norm=norm, numbers=numbers)
+    epsilons = {view.view: view.epsilon for view in views}
+    alone, everyone = epsilons[LEARNER], epsilons[EVERYBODY]
+    if math.isinf(alone):
+        return None
+    return PureRelease(
+        mechanism=kind.key,
+        level=alone,
+        with_members=None if everyone == alone else everyone,
+        claim=views[0].method if kind.key == kinds.OWN else "",
+        curator=mechanism.needs_curator,
+    )

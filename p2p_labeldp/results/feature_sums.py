@@ -7,17 +7,14 @@ from collections.abc import Sequence
 from p2p_labeldp.accounting import gaussian_shares
 from p2p_labeldp.config import Mechanism
 from p2p_labeldp.errors import renaming_field
+from p2p_labeldp.mechanisms import masked_feature_sums
 from p2p_labeldp.mechanisms.masked_counts import Group
-from p2p_labeldp.mechanisms.masked_feature_sums import (
-    MAX_NUMBERS,
-    MaskedFeatureSums,
-    squared_sensitivity,
-)
+from p2p_labeldp.mechanisms.masked_feature_sums import MAX_NUMBERS, MaskedFeatureSums, squared_sensitivity
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 from p2p_labeldp.mechanisms.uniform_rr import check_level
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
-KIND = "masked_feature_sums"
+KIND = masked_feature_sums.KIND.key
 
 
 def calibrated(group: Group, *, num_classes: int, epsilon: float, delta: float | None = None) -> MaskedFeatureSums:

@@ -29,6 +29,9 @@ from p2p_labeldp.events import Ended, Event, Name, Outcome
 from p2p_labeldp.results import json_text
 from p2p_labeldp.results.verdict import Verdict
 
+CLAIMED = "claimed by {}, not proved"
+"""Method of every guarantee of a user's mechanism, with its name."""
+
 
 class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     """Guarantee for the members of one cluster."""
@@ -153,6 +156,11 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def study(self) -> bool:
         """Whether the run was seeded. A seeded run has no privacy; its epsilons hold only for an unseeded run."""
         return self.seed is not None
+
+    @property
+    def claim(self) -> str:
+        """``CLAIMED`` if the guarantees are only stated by a user's mechanism; otherwise empty."""
+        return next((view.method for view in self.views if view.method.startswith("claimed by")), "")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

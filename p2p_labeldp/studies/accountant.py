@@ -17,7 +17,14 @@ from p2p_labeldp.accounting import planning, targets
 from p2p_labeldp.accounting.ledger import composing, dp_events
 from p2p_labeldp.accounting.ledger.history import AnyRelease, History
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
-from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, NoisySteps, UpdateRounds, colluders_of
+from p2p_labeldp.accounting.ledger.releases import (
+    EVERYBODY,
+    LEARNER,
+    NoisySteps,
+    PureRelease,
+    UpdateRounds,
+    colluders_of,
+)
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
 from p2p_labeldp.reports.rounding import digits_up, places_up
@@ -252,7 +259,9 @@ class Accountant:
 
     @property
     def kind(self) -> str:
-        """``exact`` if epsilon against the learner is exact, else ``bound``."""
+        """``exact`` if epsilon against the learner is exact, else ``bound``; ``claimed`` with a user's mechanism."""
+        if _claims(self.parts):
+            return "claimed"
         accounts = self._history.worst_counts
         exact = all(account.total() <= 1 and all(one.is_exact(LEARNER) for one in account) for account in accounts)
         return "exact" if exact else "bound"
@@ -266,7 +275,7 @@ class Accountant:
                 "epsilon": release.epsilon(LEARNER, delta),
                 "delta": delta,
                 "local_epsilon": release.epsilon(EVERYBODY, 0.0),
-                "kind": "exact" if release.is_exact(LEARNER) else "bound",
+                "kind": "claimed" if _claims([release]) else "exact" if release.is_exact(LEARNER) else "bound",
             }
             for release in self.parts
         )
@@ -341,7 +350,11 @@ class Accountant:
             text += f", each label in at most {most}"
         delta = self._history.default_delta or USUAL_DELTA
         text += f"; epsilon {places_up(self.epsilon(delta))} at delta {digits_up(delta)} against the learner"
-        text += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
+        if any(isinstance(release, PureRelease) and release.curator for release in self.parts):
+            text += "; no local epsilon: a trusted curator sees the true labels"
+        else:
+            text += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
+        text += "".join(f"\nEpsilon is {claim}." for claim in _claims(self.parts))
         if self._seeded:
             text += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."
         if self._process != os.getpid():
@@ -371,6 +384,8 @@ class Accountant:
             history = changed(self._history)
             if self._budget is not None:
                 largest, delta = self._budget
+                if claims := _claims(history.releases):
+                    raise BudgetExhausted(f"epsilon is {claims[0]}, so it fits no budget; nothing was released")
                 if (spent := history.epsilon(LEARNER, delta)) > largest:
                     raise BudgetExhausted(
                         f"epsilon would be {spent:.4g} at delta {delta:g}, above the budget of {largest:g}; nothing was"
@@ -378,6 +393,10 @@ class Accountant:
                     )
             self._history = history
             self._seeded |= seeded
+
+
+def _claims(releases: Iterable[AnyRelease]) -> list[str]:
+    return sorted({release.claim for release in releases if isinstance(release, PureRelease) and release.claim})
 
 
 def _copied(text: str) -> Accountant:

@@ -20,27 +20,24 @@ from p2p_labeldp import config
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.accounting.ledger.history import check_peers
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
-from p2p_labeldp.accounting.ledger.releases import UNIFORM_RR, PureRelease
+from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import PUBLIC_SEED, central_release, suggested_clusters
-from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
-from p2p_labeldp.mechanisms.interface import LabelMechanism
-from p2p_labeldp.mechanisms.uniform_rr import UniformRR
+from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.results import central_mechanisms
-from p2p_labeldp.studies import array_warnings
+from p2p_labeldp.studies import array_warnings, own_mechanism
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import own_errors
-from p2p_labeldp.studies.comparing import methods
 from p2p_labeldp.studies.seeds import Seed, seed_of
 
 Ids: TypeAlias = npt.NDArray[np.int64]
 Floats: TypeAlias = npt.NDArray[np.float64]
 RESAMPLING = central_mechanisms.RESAMPLING
-MECHANISMS = (RESAMPLING, UNIFORM_RR, "cluster_rr", "one_stage_rr", "two_stage_rr")
+MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
@@ -57,6 +54,7 @@ class ReleasedLabels:
             without such a number.
         release: Parameters of the mechanism, from which an accountant computes epsilon.
         accountant: The accountant that recorded this release, and possibly others.
+        sums_delta: Delta of masked feature sums, a tenth of 1/n; 0 for other mechanisms.
     """
 
     X: Any
@@ -64,13 +62,14 @@ class ReleasedLabels:
     classes: npt.NDArray[Any]
     cluster: Ids
     flip_probability: Floats
-    release: LabelRounds | PureRelease
+    release: LabelRounds | PureRelease | MaskedSums
     accountant: Accountant
+    sums_delta: float = 0.0
 
     @property
     def delta(self) -> float:
-        """Delta of the release: 1/s^2, where s is the smallest cluster size; 0 for mechanisms other than resampling."""
-        return 1 / self.release.smallest**2 if isinstance(self.release, LabelRounds) else 0.0
+        """Delta of the release: 1/s^2 for resampling, where s is the smallest cluster size; else ``sums_delta``."""
+        return 1 / self.release.smallest**2 if isinstance(self.release, LabelRounds) else self.sums_delta
 
     def scorer(self, metric: str = "accuracy") -> Callable[[Any, Any, Any], float]:
         """Returns a scorer for ``cross_val_score`` that reads released labels only, so it costs no further privacy.
@@ -113,7 +112,7 @@ def release_labels(
     y: npt.ArrayLike,
     *,
     epsilon: float = 1.0,
-    mechanism: str = "resampling",
+    mechanism: str | object = "resampling",
     classes: Sequence[Any] | None = None,
     groups: npt.ArrayLike | None = None,
     clusters: int | None = None,
@@ -132,8 +131,8 @@ def release_labels(
         X: Public features, shape (n, d), an array or a frame.
         y: Private labels, shape (n,).
         epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows.
-        mechanism: ``resampling`` (peers exchange flipped labels), ``uniform_rr``, ``cluster_rr``, ``one_stage_rr`` or
-            ``two_stage_rr``; ``compare`` explains them.
+        mechanism: ``resampling`` (peers exchange flipped labels), ``masked_counts``, or another of ``MECHANISMS``;
+            ``compare`` explains them. The epsilon of your own class or object is recorded as claimed.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         groups: Public cluster of each row, shape (n,). Default: clusters of the features.
         clusters: Number of clusters of the features. Default: a number that suits the number of rows.
@@ -149,15 +148,19 @@ def release_labels(
         ConfigurationError: A value is out of range, or the data are not understood.
         BudgetExhausted: The accountant's budget does not allow the release. No random value was drawn.
     """
-    if mechanism not in MECHANISMS:
-        raise ConfigurationError(f"{mechanism!r} given; it must be one of {', '.join(MECHANISMS)}", field="mechanism")
+    kind = own_mechanism.kind_of(mechanism)
     check_target(epsilon, "epsilon")
     if not isinstance(accountant, Accountant | None):
         raise ConfigurationError(f"{reprlib.repr(accountant)} given; an Accountant is needed", field="accountant")
     values, labels = _indexed(y, classes)
     seed = seed_of(random_state, "random_state")
     if groups is None:
-        cluster = _clustered(X, labels.size, clusters, minimum_size, num_classes=len(values), seed=seed)
+        least = min(check_count(minimum_size, "minimum_size"), labels.size)
+        if clusters is None:
+            clusters = suggested_clusters.count_for(
+                labels.size, least, len(values), kind=kind.key, target_epsilon=epsilon
+            )
+        cluster = _clustered(_features(X, labels.size), clusters, least, seed)
     else:
         cluster = _one_each("groups", _distinct(groups, "groups")[1], labels.size)
     if peers is not None:
@@ -165,30 +168,36 @@ def release_labels(
     array_warnings.warn(array_warnings.about_features(X, labels, repeats=peers is None))
     array_warnings.warn(array_warnings.about_order(labels))
     account = Accountant() if accountant is None else accountant
-    sizes = np.bincount(cluster)
-    chosen = None if mechanism == RESAMPLING else _mechanism(mechanism, epsilon, len(values))
-    release: LabelRounds | PureRelease
-    if chosen is None:
-        plans = planning.plan_rosters(sizes.tolist(), epsilon, tolerated_loss, num_classes=len(values))
-        flips = np.array([plan.flip_probability for plan in plans])
-        release = _round(sizes.tolist(), flips.tolist(), epsilon, len(values))
+    sizes, delta = np.bincount(cluster).tolist(), 0.0
+    release: LabelRounds | PureRelease | MaskedSums | None
+    if kind.key == RESAMPLING:
+        plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values))
+        flips = [plan.flip_probability for plan in plans]
+        release = _round(sizes, flips, epsilon, len(values))
+        account.record(release, peers=peers, seeded=seed is not None)
+        released = population.play(labels, cluster, flips, seed=seed, num_classes=len(values)).reports.astype(np.int64)
     else:
-        flips = np.full(sizes.size, chosen.flip_probability if isinstance(chosen, UniformRR) else np.nan)
-        release = PureRelease(mechanism=mechanism, level=chosen.epsilon)
-    account.record(release, peers=peers, seeded=seed is not None)
-    if chosen is None:
-        result = population.play(labels, cluster, flips.tolist(), seed=seed, num_classes=len(values))
-        released = result.reports.astype(np.int64)
-    else:
-        released = central_release.play(chosen, labels, cluster, seed=seed).labels
+        settings = config.Mechanism(target_epsilon=float(epsilon), tolerated_loss=float(tolerated_loss))
+        chosen = central_mechanisms.created(kind, settings, num_classes=len(values), peers=labels.size)
+        features = _features(X, labels.size) if kind.create is None else np.empty((labels.size, 0))
+        views = central_mechanisms.guarantees(kind, chosen, sizes)[1]
+        release = central_mechanisms.ledger_entry(kind, chosen, views, features=features.shape[1])
+        if release is None:
+            raise ConfigurationError(
+                f"{kind.key!r} given; it must be one of {', '.join(MECHANISMS)}", field="mechanism"
+            )
+        account.record(release, peers=peers, seeded=seed is not None)
+        released = central_release.play(chosen, labels, cluster, seed=seed, features=features).labels
+        flips, delta = [getattr(chosen, "flip_probability", np.nan)] * len(sizes), views[0].delta
     return ReleasedLabels(
         X=X,
         y=values[released],
         classes=values,
         cluster=cluster,
-        flip_probability=flips[cluster],
+        flip_probability=np.array(flips)[cluster],
         release=release,
         accountant=account,
+        sums_delta=delta,
     )
 
 
@@ -231,8 +240,8 @@ def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArr
     return values, labels.astype(np.int64)
 
 
-def _clustered(X: Any, rows: int, count: int | None, minimum_size: int, *, num_classes: int, seed: int | None) -> Ids:
-    """Clusters the features and returns each row's cluster. Fewer rows than ``minimum_size`` form one cluster."""
+def _features(X: Any, rows: int) -> Floats:
+    """Returns the features as numbers, shape (rows, d)."""
     if hasattr(X, "toarray"):
         raise ConfigurationError("a sparse matrix given; use X.toarray(), or give groups", field="X")
     try:
@@ -241,9 +250,13 @@ def _clustered(X: Any, rows: int, count: int | None, minimum_size: int, *, num_c
         raise ConfigurationError("not all features are numbers; encode texts first, or give groups", field="X") from exc
     if features.ndim != 2 or len(features) != rows:
         raise ConfigurationError(f"shape {features.shape} given for {rows} labels; ({rows}, d) is needed", field="X")
-    least = min(check_count(minimum_size, "minimum_size"), rows)
-    if count is None:
-        count = suggested_clusters.count_for(rows, least, num_classes)
+    if not np.isfinite(features).all():
+        raise ConfigurationError("a feature is missing or infinite; fill in missing values first", field="X")
+    return features
+
+
+def _clustered(features: Floats, count: int, least: int, seed: int | None) -> Ids:
+    """Clusters the features and returns each row's cluster. Clusters with fewer than ``least`` rows are merged."""
     with renaming_field({"clusters.count": "clusters", "features": "X"}):
         fitted = clustering.fit(features, count=count, minimum_size=least, seed=PUBLIC_SEED if seed is None else seed)
     return fitted.assign(features)
@@ -260,15 +273,3 @@ def _one_each(name: str, given: Any, rows: int) -> Any:
     if len(given) != rows:
         raise ConfigurationError(f"{len(given)} given for {rows} rows; one for each row is needed", field=name)
     return given
-
-
-def _mechanism(kind: str, epsilon: float, num_classes: int) -> LabelMechanism:
-    """Builds the randomized-response mechanism named ``kind``, calibrated to ``epsilon``."""
-    if kind in methods.STAGED:
-        return methods.STAGED[kind](num_classes, epsilon)
-    if kind == UNIFORM_RR:
-        return UniformRR.calibrated(num_classes=num_classes, epsilon=epsilon)
-    usual = config.Mechanism(target_epsilon=epsilon)
-    return ClusterRR.calibrated(
-        num_classes=num_classes, epsilon=epsilon, floor=usual.floor, noise_share=usual.noise_share
-    )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
@@ -13,18 +12,18 @@ import numpy.typing as npt
 
 from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
-from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.mechanisms.masked_feature_sums import squared_sensitivity
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.results import feature_sums
+from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.results.result import Noisy, Result, ViewResult
-from p2p_labeldp.studies import array_warnings
+from p2p_labeldp.studies import array_warnings, own_mechanism
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import conditions_of, in_python, own_errors
 from p2p_labeldp.studies.chosen_data import chosen_data, with_settings
@@ -121,6 +120,8 @@ class Simulated(Tabular):
                 f"epsilon {places_up(self.epsilon)} at"
                 f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
             )
+        if self.result.claim:
+            text += f"\nEpsilon is {self.result.claim}."
         if self.result.seed is not None:
             text += "\nNo privacy: the random values come from a known seed."
         return "\n".join([text, *summary.conditions(self.result)])
@@ -142,7 +143,7 @@ def simulate(
     data: str | None = None,
     classes: Sequence[Any] | None = None,
     epsilon: float = 1.0,
-    mechanism: str | None = None,
+    mechanism: str | object | None = None,
     clusters: int | None = None,
     minimum_size: int = 20,
     tolerated_loss: float = 0.05,
@@ -161,8 +162,8 @@ def simulate(
         data: A configuration, by its name or path. Other arguments replace its values.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows.
-        mechanism: ``resampling`` or ``masked_counts``; on the population engine also ``masked_feature_sums``,
-            ``uniform_rr`` or ``cluster_rr``. Default: as ``data`` says, otherwise ``resampling``.
+        mechanism: A key of ``mechanisms.kinds.table()``, or your own class or object. Only ``resampling`` and
+            ``masked_counts`` run on all engines. Default: as ``data`` says, otherwise ``resampling``.
         clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer members are merged.
         tolerated_loss: Share of a cluster's answers that may be lost.
@@ -184,12 +185,11 @@ def simulate(
     experiment.check_engine(engine)
     number = seed_of(seed)
     base, table = chosen_data(X, y, data, classes)
-    if mechanism is not None:
-        base = msgspec.structs.replace(base, mechanism=msgspec.structs.replace(base.mechanism, kind=mechanism))
+    kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
     if conditions is not None:
         base = msgspec.structs.replace(base, conditions=conditions_of(conditions))
     config = with_settings(
-        base,
+        experiment.with_kind(base, kind),
         table,
         epsilon=epsilon,
         clusters=clusters,
@@ -200,7 +200,7 @@ def simulate(
         seed=number,
     )
     array_warnings.warn(array_warnings.about_table(table or experiment.own_table(config)))
-    done = experiment.run(config, engine=engine, seed=number, table=table)
+    done = experiment.run(config, engine=engine, seed=number, table=table, kind=kind)
     label_space = experiment.split_of(config, seed=number, table=table).label_space
     result = msgspec.structs.replace(done.result, notes=[in_python(note) for note in done.result.notes])
     return Simulated(
@@ -210,22 +210,18 @@ def simulate(
         label_space=label_space,
         values=None if labels == "text" or y is None else _values(label_space, y, classes),
         reading=None if table is None else table.reading,
-        accountant=_account_of(done, seeded=number is not None),
+        accountant=_account_of(done, kind, seeded=number is not None),
     )
 
 
-def _account_of(run: experiment.Run, *, seeded: bool) -> Accountant | None:
-    accountant, mechanism = Accountant(), run.config.mechanism
-    if mechanism.kind == feature_sums.KIND:
-        planned = feature_sums.configured(mechanism, num_classes=run.basis.num_classes, peers=run.result.peers)
-        sums = MaskedSums.of(
-            planned.group,
-            share_variance=planned.share_variance,
-            norm=math.sqrt(squared_sensitivity(planned.num_classes)) / 2,
-            numbers=planned.numbers(run.noisy.features.shape[1]),
-        )
-        accountant.record(sums, seeded=seeded)
-    elif run.basis.rosters and not run.result.groups:
+def _account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant | None:
+    accountant, features = Accountant(), run.noisy.features.shape[1]
+    if run.mechanism is not None and run.result.views:
+        entry = central_mechanisms.ledger_entry(kind, run.mechanism, run.result.views, features=features)
+        if entry is None:
+            return None  # an empty account would state an epsilon of 0
+        accountant.record(entry, seeded=seeded)
+    elif run.basis.rosters:
         permuted = run.config.exchange.kind == PERMUTE
         clusters = {
             Members(
@@ -239,17 +235,9 @@ def _account_of(run: experiment.Run, *, seeded: bool) -> Accountant | None:
             clusters=tuple(sorted(clusters, key=lambda members: members.size)),
             num_classes=run.basis.num_classes,
             exchange=run.config.exchange.kind,
-            target_epsilon=mechanism.target_epsilon,
+            target_epsilon=run.config.mechanism.target_epsilon,
         )
         accountant.record(release, seeded=seeded)
-    elif run.result.views:
-        if not math.isfinite(run.result.views[0].epsilon):
-            return None  # an empty account would state an epsilon of 0
-        epsilons = {view.view: view.epsilon for view in run.result.views}
-        everyone = None if epsilons["learner+all"] == epsilons["learner"] else epsilons["learner+all"]
-        accountant.record(
-            PureRelease(mechanism=mechanism.kind, level=epsilons["learner"], with_members=everyone), seeded=seeded
-        )
     return accountant
 
 

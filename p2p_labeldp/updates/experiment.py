@@ -19,6 +19,7 @@ from p2p_labeldp.config import Config, Updates, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.split import majority, require_held_out
+from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_system
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
@@ -49,7 +50,7 @@ from p2p_labeldp.updates.models.regression import Model, Vector
 from p2p_labeldp.updates.protocol.manifest import LARGEST_PARAMETER, MAX_DIMENSION
 from p2p_labeldp.updates.result import Accuracy, FederatedResult
 
-ENGINES = ("processes", "virtual", "population")
+ENGINES = table.ENGINES
 ROUND_SECONDS, ROUND_SECONDS_A_PEER = 60.0, 0.3
 """Longest duration of a round, in seconds. It is long because a peer that is late on a busy computer would be missing
 in the model. A peer that is gone delays one round only."""
@@ -108,10 +109,8 @@ class Prepared:
 
 def check_engine(engine: str) -> str:
     """Returns ``engine`` if it is one of ``ENGINES``, and this system can run it."""
-    if engine == "processes":
+    if table.named(engine).has_processes:
         check_system()
-    if engine not in ENGINES:
-        raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="engine")
     return engine
 
 

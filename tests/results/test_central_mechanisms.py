@@ -89,7 +89,7 @@ def test_peers_run_no_central_mechanism(kind, engine):
         ),
         (["mechanism.floor=0.6"], "mechanism.floor: 0.6 given"),
         (["mechanism.noise_share=1"], "mechanism.noise_share: 1 given"),
-        (["mechanism.kind=rr"], "mechanism.kind: 'rr' given; it must be one of resampling, masked_counts, uniform_rr"),
+        (["mechanism.kind=rr"], "mechanism.kind: 'rr' given; it must be one of resampling, masked_counts, "),
     ],
 )
 def test_an_impossible_mechanism_is_refused_in_one_line(overrides, line):

@@ -109,7 +109,7 @@ def test_own_arrays_are_measured_and_compared():
     measured = p2p_labeldp.measure(X=features, y=positive, sizes=[8], trials=100, flip_probability=0.1, steps=0)
     assert measured.rows[0].accuracy > 0.4
     compared = p2p_labeldp.compare(X=features, y=positive, trials=2, clusters=2, seed=0)
-    assert len(compared.frame()) == len(compared.rows) == 9
+    assert len(compared.frame()) == len(compared.rows) == 10
 
 
 def test_private_updates_have_an_account_for_each_adversary():

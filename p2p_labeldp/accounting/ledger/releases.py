@@ -26,6 +26,7 @@ from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, Subsa
 from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.masked_counts import Group
 
 if TYPE_CHECKING:
@@ -104,8 +105,14 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
     """Number of independent releases."""
     with_members: float | None = None
     """Epsilon of one release against the learner with any number of members; None if it is ``level``."""
+    claim: str = ""
+    """For a user's mechanism, words that say whose unproved claim ``level`` is."""
+    curator: bool = False
+    """Whether a curator sees the true labels."""
 
     def __post_init__(self) -> None:
+        if self.mechanism in kinds.table() and kinds.named(self.mechanism).trusted == "a curator":
+            msgspec.structs.force_setattr(self, "curator", True)  # earlier versions did not save it
         check_target(self.level, "epsilon")
         check_count(self.times, "count")
         if self.with_members is not None:
@@ -152,7 +159,8 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
     def describe(self) -> str:
         """Returns a short text with the mechanism, its epsilon and the number of releases."""
         again = f", {self.times} times" if self.times > 1 else ""
-        return f"{self.mechanism} at epsilon {self.level:.4g}{again}"
+        limits = f", {self.claim}" * bool(self.claim) + ", with a trusted curator" * self.curator
+        return f"{self.mechanism} at epsilon {self.level:.4g}{again}{limits}"
 
 
 class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):

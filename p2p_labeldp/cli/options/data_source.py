@@ -83,6 +83,9 @@ Overrides = Annotated[
     list[str] | None,
     typer.Option("--set", metavar="SECTION.KEY=VALUE", help="Replace a value of the configuration; may be repeated."),
 ]
+Mechanism = Annotated[
+    str | None, typer.Option(metavar="KEY|FILE.py:NAME", help="A mechanism.kind, or your own class; also MODULE:NAME.")
+]
 DataDir = Annotated[
     str | None, typer.Option("--data-dir", metavar="DIR", help="Files of image sets; see `p2p-labeldp data`.")
 ]

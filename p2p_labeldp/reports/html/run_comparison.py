@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup, sections
 from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.saved_run import SavedRun
 
-TRUSTED = {"cluster_rr": "a curator", "permute": "none; a shuffler has the changed labels", "none": "everyone"}
-"""The trusted party of mechanisms that need one."""
+TRUSTED = {key: kind.trusted for key, kind in kinds.table().items()} | {
+    "permute": "nobody; a shuffler has the changed labels",
+}
+"""The party that sees the true labels, by mechanism."""
 
 
 def comparison(runs: Sequence[SavedRun]) -> str:
@@ -19,6 +22,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
     for column, run in enumerate(runs):
         for one in summary.protections(run.result):
             stated = f"{markup.epsilon(one.guarantee.epsilon)} at δ {markup.delta(one.guarantee.delta)}"
+            stated += f" ({run.result.claim})" if run.result.claim else ""
             guarantees.setdefault(one.adversary, ["-"] * len(runs))[column] = stated
     sizes = [[cluster.size for cluster in run.result.clusters] for run in runs]
     rows = [
@@ -28,7 +32,7 @@ def comparison(runs: Sequence[SavedRun]) -> str:
         *((f"ε, {adversary}", *stated) for adversary, stated in guarantees.items()),
         ("Data", *(run.data for run in runs)),
         ("Mechanism", *(run.mechanism.replace("_", " ") for run in runs)),
-        ("Trusted with true labels", *(TRUSTED.get(run.mechanism, "none") for run in runs)),
+        ("Trusted with true labels", *(TRUSTED.get(run.mechanism, "not known") for run in runs)),
         ("Participants", *(f"{run.result.peers:,}" for run in runs)),
         ("Reported", *(f"{run.result.outcomes.get('reported', 0):,}" for run in runs)),
         ("Clusters", *(f"{len(of):,}" for of in sizes)),

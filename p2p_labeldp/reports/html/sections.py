@@ -6,36 +6,22 @@ import math
 from collections.abc import Mapping, Sequence
 from pathlib import PurePath
 
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports import explanations, result_warnings, summary
 from p2p_labeldp.reports.html import figures, markup
 from p2p_labeldp.reports.html.svg_charts import Row
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results import privacy_curves
 from p2p_labeldp.results.result import ClusterResult, Result
-from p2p_labeldp.results.saved_run import RESAMPLING, SavedRun
+from p2p_labeldp.results.saved_run import SavedRun
 
 NBSP = "\N{NO-BREAK SPACE}"
 MOST_ROWS = 60
 """Maximum number of clusters in their table, smallest first."""
 
-MECHANISMS = {
-    RESAMPLING: "Each participant has one label and changes it with a small probability before it leaves their program."
-    " Participants with similar features form a cluster. Each participant then forwards the changed label of one random"
-    " member of the cluster, encrypted for the learner. The learner trains a model on these labels.",
+MECHANISMS = {key: kind.explanation for key, kind in kinds.table().items()} | {
     "permute": "Each participant changes their label with a small probability. A trusted third party then mixes the"
-    " labels of each cluster, and the learner trains a model on them.",
-    "masked_counts": "Each participant adds random noise to its own label. Participants with similar features add up"
-    " these values in such a way that only the sum becomes known: about how many of them have each label. The learner"
-    " trains a model on these numbers.",
-    "masked_feature_sums": "Each participant writes its features under its own label and adds random noise. All"
-    " participants add up these values in such a way that only the sum becomes known: about what is typical of the"
-    " people with each label. The learner trains a model on this sum.",
-    "cluster_rr": "A trusted curator collects the true labels. It counts them in each cluster, adds random noise to the"
-    " counts, and randomly replaces labels by ones that are frequent in the cluster. The learner trains a model on the"
-    " result.",
-    "uniform_rr": "Each participant's label is replaced, with some probability, by a random one. The learner trains a"
-    " model on the result.",
-    "none": "The labels were used unchanged. There is no protection.",
+    " labels of each cluster, and the learner trains a model on them."
 }
 OUTCOMES = {
     "reported": "sent their report in time",
@@ -66,7 +52,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         bands: Epsilons that the command ``measure`` saved, one entry per cluster size; may be empty.
         headed: Whether the run's name is the heading.
     """
-    guaranteed = any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters)
+    guaranteed = not run.result.claim and any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters)
     return markup.filled(
         "run.html",
         run=run,

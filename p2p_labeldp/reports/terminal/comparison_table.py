@@ -8,6 +8,7 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 
+from p2p_labeldp.mechanisms.kinds import OWN
 from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.reports.terminal.answers import small
 
@@ -27,7 +28,7 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         f" {record['trained_on']:,} to train on, {len(record['classes'])} classes, clusters of {least} to {most};"
         f" model: {record['model'].replace('_', ' ')}"
     )
-    rows = record["rows"]
+    rows = [{**row, "name": row["name"] + " (claimed)" * (row["key"] == OWN)} for row in record["rows"]]
     numbers = [
         ("mechanism", "accuracy", f"{record['confidence']:.0%} interval", "epsilon", "at delta", "local epsilon")
     ]
@@ -45,6 +46,7 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
     trusts = [("mechanism", "who sees true labels", "what it releases")]
     trusts += [(row["name"], row["trusted"], row["releases"]) for row in rows]
     sentences = [f"{row['name']}: {row['guarantee']}" for row in rows]
+    sentences += [f"left out: {reason}" for reason in record.get("left_out", ())]
     return [
         Text(about, style="bold"),
         Text(record["warning"], style="bold red"),

@@ -60,6 +60,8 @@ def files(
 ) -> dict[str, str]:
     """Returns the texts of ``guarantee.json`` and, if there is evidence, of ``evidence.json``, by file name.
 
+    A run of a user's mechanism has neither.
+
     Args:
         facts: SHA-256 of the saved events, in hex.
         result: Result of the run.
@@ -68,6 +70,8 @@ def files(
         basis: Everything else that the statement needs.
         model: Content of the files of the saved model, by name.
     """
+    if result.claim:  # nobody could verify it
+        return {}
     digests = {name: _digest(data.encode() if isinstance(data, str) else data) for name, data in (model or {}).items()}
     statement = state(facts, result=result, config=config, noisy=noisy, basis=basis)
     statement = msgspec.structs.replace(statement, model=digests)

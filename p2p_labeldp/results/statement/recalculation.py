@@ -19,9 +19,10 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.errors import ConfigurationError, LabelDPError
+from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import central_mechanisms, feature_sums, masked_rounds, round_guarantees, site_views
+from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees, site_views
 from p2p_labeldp.results.adversary_names import name_of
 from p2p_labeldp.results.ordered_views import ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
@@ -67,7 +68,7 @@ def _terms(statement: Statement) -> str:
     asked = "no target"
     if mechanism.flip_probability is not None:
         asked = f"flip probability {mechanism.flip_probability:g}"
-    elif mechanism.target_epsilon is not None:
+    elif mechanism.target_epsilon is not None and mechanism.kind != no_privacy.KIND.key:
         asked = f"target epsilon {mechanism.target_epsilon:g}"
     return f"{mechanism.kind}, {statement.num_classes} classes, {asked}, by version {version}"
 
@@ -75,8 +76,10 @@ def _terms(statement: Statement) -> str:
 def _check_ranges(statement: Statement) -> None:
     if not 2 <= statement.num_classes <= MAX_CLASSES:
         raise ConfigurationError(f"{statement.num_classes} stated; 2 to {MAX_CLASSES} are allowed", field="num_classes")
+    if statement.mechanism.kind == kinds.OWN:
+        raise ConfigurationError("a user's mechanism is stated; its guarantee is not proved", field="mechanism.kind")
     if statement.engine is not Engine.POPULATION:
-        if statement.mechanism.kind not in central_mechanisms.RUN_BY_PEERS:
+        if not kinds.named(statement.mechanism.kind).by_peers:
             raise ConfigurationError(f"{statement.mechanism.kind} needs the population engine", field="mechanism.kind")
         if statement.exchange == PERMUTE:
             raise ConfigurationError(f"{PERMUTE} needs the population engine", field="exchange")
@@ -122,15 +125,13 @@ def _calculated(
     statement: Statement, config: Config, *, late_members: bool
 ) -> tuple[list[ClusterResult], list[ViewResult]]:
     classes, sizes = statement.num_classes, [cluster.size for cluster in statement.clusters]
-    if statement.mechanism.kind == feature_sums.KIND:
-        planned = feature_sums.configured(config.mechanism, num_classes=classes, peers=sum(sizes))
-        return feature_sums.guarantees(planned, sizes)
-    if statement.mechanism.kind != central_mechanisms.RESAMPLING:
-        mechanism = central_mechanisms.mechanism_of(config, classes)
+    if statement.mechanism.kind != kinds.RESAMPLING:
+        kind = kinds.named(statement.mechanism.kind)
+        mechanism = central_mechanisms.created(kind, config.mechanism, num_classes=classes, peers=sum(sizes))
         if statement.has_groups:
             assert isinstance(mechanism, MaskedCounts)
             return masked_rounds.of_rosters(mechanism, {group.id: group.size for group in statement.clusters})
-        return central_mechanisms.of_clusters(mechanism, sizes), central_mechanisms.of_views(mechanism, sizes)
+        return central_mechanisms.guarantees(kind, mechanism, sizes)
     rosters = [_roster(cluster, config) for cluster in statement.clusters]
     clusters = round_guarantees.of_clusters(rosters, config, classes, late_members=late_members)
     return clusters, round_guarantees.of_views(rosters, clusters, config, classes, late_members=late_members)
@@ -161,7 +162,7 @@ def _epsilons(
                 return failed("epsilons", text)
         if stated.id != found.id or (not sized and stated.holding_minimum is not None):
             return failed("epsilons", f"cluster {stated.id}: its values do not fit the mechanism")
-    target = config.mechanism.target_epsilon
+    target = None if config.mechanism.kind == no_privacy.KIND.key else config.mechanism.target_epsilon
     worst = _largest(clusters)
     text = f"at most {_number(worst)} against the learner alone, calculated again for each cluster"
     if target is not None and not worst <= target * (1 + TOLERANCE):

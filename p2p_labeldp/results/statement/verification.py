@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, cause, renaming_field
+from p2p_labeldp.errors import AuthenticationFailed, ConfigurationError, PrivacyError, cause, renaming_field
 from p2p_labeldp.network.store import KeptReceipt
+from p2p_labeldp.results.result import from_json
 from p2p_labeldp.results.statement import content, directory_checks, evidence_checks, recalculation, untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, Status, failed, passed, unchecked
-from p2p_labeldp.results.statement.content import Stated, Statement
+from p2p_labeldp.results.statement.content import MAX_BYTES, Stated, Statement
 from p2p_labeldp.results.statement.creation import EARLIER_UNSIGNED, UNSIGNED
 
 
@@ -53,12 +55,16 @@ def verify(path: str | Path, *, learner: str | None = None, receipt: KeptReceipt
 
     Raises:
         ConfigurationError: There is no statement, or another file of the run is missing or invalid.
+        PrivacyError: The run is that of a user's mechanism, which has no statement.
     """
     place = Path(path)
     file = place / content.NAME if place.is_dir() else place
     try:
-        data = untrusted_files.content_of(file, longest=content.MAX_BYTES)
+        data = untrusted_files.content_of(file, longest=MAX_BYTES)
     except (OSError, ValueError) as exc:  # a path with a null character is a ValueError
+        with suppress(OSError, ValueError, ConfigurationError):
+            if claim := from_json(untrusted_files.content_of(file.with_name("result.json"), longest=MAX_BYTES)).claim:
+                raise PrivacyError(f"this run has no {content.NAME}, because its guarantee is {claim}") from exc
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise ConfigurationError(f"{str(file)!r} cannot be read: {reason}", field="DIR") from exc
     with renaming_field({} if place.is_dir() else {content.NAME: repr(str(file))}):  # name the user's file

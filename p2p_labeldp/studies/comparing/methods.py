@@ -1,4 +1,4 @@
-"""The compared mechanisms, each with the party that it trusts and the adversary that it protects against.
+"""The rows of a comparison, and DP-SGD, which only a comparison runs.
 
 All have the same epsilon, but it holds against different adversaries. No setting depends on the user's labels: those of
 DP-SGD were chosen on the bundled data sets.
@@ -7,8 +7,6 @@ DP-SGD were chosen on the bundled data sets.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
-from dataclasses import dataclass
 
 import numpy as np
 
@@ -16,97 +14,37 @@ from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.learning import dp_sgd
 from p2p_labeldp.learning.dp_sgd import DPSGD
-from p2p_labeldp.mechanisms.interface import LabelMechanism
-from p2p_labeldp.mechanisms.staged_rr import OneStageRR, TwoStageRR
+from p2p_labeldp.mechanisms import kinds, staged_rr
+from p2p_labeldp.mechanisms.kinds import Kind
 
 STEPS, CLIP, LEARNING_RATE = 20, 1.0, 1.0
 """Settings of DP-SGD. Each step uses all rows: with a few hundred rows, batches cost more noise than they save."""
-ONE_LABEL, ONE_ROW = "differ in one label", "differ in one row, its features included"
+ONE_ROW = "differ in one row, its features included"
 
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Method:
-    """Name and trust assumptions of one mechanism in a comparison.
-
-    Args:
-        key: Machine-readable identifier; the value of ``mechanism.kind`` if it has one.
-        name: Name to display.
-        trusted: Party that sees the true labels.
-        releases: Description of what the mechanism publishes.
-        against: Adversary that its epsilon holds against.
-        neighbours: How two neighbouring tables differ.
-    """
-
-    key: str
-    name: str
-    trusted: str
-    releases: str
-    against: str
-    neighbours: str = ONE_LABEL
-
-
-NOISY = "noisy labels"
-RESAMPLING = Method(
-    key="resampling",
-    name="Algorithm 2",
-    trusted="nobody",
-    releases=NOISY,
-    against="the learner alone",
-)
-MASKED_COUNTS = Method(
-    key="masked_counts",
-    name="masked counts",
-    trusted="nobody",
-    releases="noisy label counts of clusters",
-    against="the learner with 5 % of the peers",
-)
-TWO_STAGE = Method(
-    key="two_stage_rr",
-    name="RRWithPrior, 2 stages",
-    trusted="nobody",
-    releases="noisy labels, released in two stages",
-    against="everybody",
-)
-UNIFORM_RR = Method(key="uniform_rr", name="UniformRR", trusted="nobody", releases=NOISY, against="everybody")
-CLUSTER_RR = Method(
-    key="cluster_rr",
-    name="ClusterRR",
-    trusted="a curator",
-    releases="noisy labels, noisy label shares of clusters",
-    against="everybody but the curator",
-)
-ONE_STAGE = Method(
-    key="one_stage_rr",
-    name="RRWithPrior, 1 stage",
-    trusted="a curator",
-    releases=NOISY,
-    against="everybody but the curator",
-)
-DP_SGD = Method(
+DP_SGD = Kind(
     key="dp_sgd",
     name="DP-SGD",
     trusted="the trainer",
     releases="one model",
     against="everybody but the trainer",
     neighbours=ONE_ROW,
+    order=70,
 )
-NONE = Method(key="none", name="no privacy", trusted="everybody", releases="the labels as they are", against="nobody")
-MAJORITY = Method(
+MAJORITY = Kind(
     key="majority",
     name="always the commonest",
     trusted="everybody",
     releases="the commonest label, as it is",
     against="nobody",
+    order=100,
 )
-
-ORDER = (RESAMPLING, MASKED_COUNTS, TWO_STAGE, UNIFORM_RR, CLUSTER_RR, ONE_STAGE, DP_SGD, NONE, MAJORITY)
-"""Order in the output. Mechanisms without a trusted party come first."""
-
-STAGED: dict[str, Callable[[int, float], LabelMechanism]] = {
-    TWO_STAGE.key: lambda num_classes, epsilon: TwoStageRR(num_classes=num_classes, epsilon=epsilon),
-    ONE_STAGE.key: lambda num_classes, epsilon: OneStageRR.calibrated(num_classes=num_classes, epsilon=epsilon),
+ORDER = tuple(sorted((*kinds.table().values(), DP_SGD, MAJORITY), key=lambda kind: kind.order))
+"""Rows of a comparison: the table of mechanisms, and two that release no labels."""
+STAGED = {
+    kind.key: lambda num_classes, epsilon, create=kind.create: create(num_classes=num_classes, epsilon=epsilon)
+    for kind in (staged_rr.TWO_STAGE, staged_rr.ONE_STAGE)
 }
-"""Creates the mechanisms that have no ``mechanism.kind``, from the number of classes and epsilon."""
+"""Creates RRWithPrior from the number of classes and epsilon."""
 
 
 def central_delta(roster_delta: float, trained_on: int) -> float:

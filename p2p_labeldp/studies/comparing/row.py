@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
+from p2p_labeldp.mechanisms.kinds import OWN
 from p2p_labeldp.studies.comparing.confidence_interval import CONFIDENCE
 from p2p_labeldp.studies.frames import Tabular, frame_of
 
@@ -69,6 +70,7 @@ class Comparison(Tabular):
         trials: Number of trials.
         seed: Seed of the first trial; None for randomness of the operating system.
         model: Name of the model that is trained on released labels.
+        left_out: Mechanisms that cannot run on these data, each with the reason.
     """
 
     rows: tuple[Compared, ...]
@@ -80,16 +82,17 @@ class Comparison(Tabular):
     trials: int
     seed: int | None
     model: str
+    left_out: tuple[str, ...] = ()
 
     def frame(self) -> pd.DataFrame:
         """Returns a data frame with a row for each mechanism."""
         return frame_of(asdict(row) for row in self.rows)
 
     def __repr__(self) -> str:
-        best = max(self.rows[:-2], key=lambda row: row.accuracy)
+        best = max((row for row in self.rows[:-2] if row.key != OWN), key=lambda row: row.accuracy)
         return (
             f"{len(self.rows)} mechanisms at epsilon {self.epsilon:g}, {self.trials} trials; see frame()\n"
-            f"highest accuracy with privacy: {best.accuracy:.3f}, {best.name}, which trusts {best.trusted}"
+            f"highest accuracy with proved privacy: {best.accuracy:.3f}, {best.name}, which trusts {best.trusted}"
         )
 
 

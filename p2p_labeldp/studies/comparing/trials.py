@@ -9,24 +9,23 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from statistics import fmean
 
-import msgspec
 import numpy as np
 
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting.ranges import check_count
-from p2p_labeldp.config import Config, Mechanism
+from p2p_labeldp.config import Config
 from p2p_labeldp.data.datasets.split import require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import Prepared, run_round, training
-from p2p_labeldp.mechanisms.interface import LabelMechanism
+from p2p_labeldp.mechanisms import kinds, no_privacy
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.results import central_mechanisms, round_guarantees
-from p2p_labeldp.results.result import ClusterResult, Noisy
+from p2p_labeldp.results.result import CLAIMED, ClusterResult, Noisy
 from p2p_labeldp.studies.comparing import methods
 from p2p_labeldp.studies.comparing.confidence_interval import interval
-from p2p_labeldp.studies.comparing.methods import Method
 from p2p_labeldp.studies.comparing.row import Compared, Comparison
 
 TRIALS, MOST_TRIALS = 10, 1000
@@ -36,12 +35,13 @@ _TRAINER = 1
 
 @dataclass(slots=True)
 class _Tally:
-    """Accuracies of one mechanism's trials, and the largest epsilons and delta among them."""
+    """Accuracies of one mechanism's trials, and the largest epsilons and delta among them; or why it could not run."""
 
     accuracies: list[float] = field(default_factory=list)
     epsilon: float = 0.0
     delta: float = 0.0
     local_epsilon: float = 0.0
+    refusal: str = ""
 
     def add(self, accuracy: float, epsilon: float, delta: float, local_epsilon: float) -> None:
         self.accuracies.append(accuracy)
@@ -58,6 +58,7 @@ def compare(
     data_directory: str | None = None,
     table: UserTable | None = None,
     on_trial: Callable[[int], None] = lambda number: None,
+    kind: Kind | None = None,
 ) -> Comparison:
     """Runs every mechanism on the configured data at the target epsilon. This reads the true labels.
 
@@ -69,13 +70,15 @@ def compare(
         data_directory: Directory with the files of image data sets.
         table: A user's table, in place of the configuration's data.
         on_trial: Called with the number of each trial, from 1, after its data are prepared and checked.
+        kind: A user's mechanism, which gets the row ``own``. Those of the table have their rows anyway.
 
     Raises:
         ConfigurationError: The settings are invalid for one of the mechanisms.
     """
     epsilon = check(config, seed=seed, trials=trials)
     public = experiment.PUBLIC_SEED if seed is None else seed
-    tallies: dict[Method, _Tally] = defaultdict(_Tally)
+    compared = [*([kind] if kind is not None and kind.key == kinds.OWN else []), *kinds.table().values()]
+    tallies: dict[str, _Tally] = defaultdict(_Tally)
     sizes: set[int] = set()
     seeds = [None if seed is None else seed + number for number in range(trials)]
     for number, own in enumerate(seeds):
@@ -90,8 +93,8 @@ def compare(
         require_held_out(trial.split, by="a comparison")
         on_trial(number + 1)
         sizes.update(trial.sizes.tolist())
-        _run_all(trial, epsilon, tallies)
-    delta = methods.central_delta(tallies[methods.RESAMPLING].delta, len(trial.split.train_labels))
+        _run_all(trial, compared, tallies)
+    delta = methods.central_delta(tallies[kinds.RESAMPLING].delta, len(trial.split.train_labels))
     trainer = methods.trainer(epsilon=epsilon, delta=delta)
     spent = methods.trainers_epsilon(trainer, delta)
     for number, own in enumerate(seeds):  # read again, since the data of all trials may not fit into memory at once
@@ -99,10 +102,12 @@ def compare(
             config, seed=own, public_seed=public + number, table=table, data_directory=data_directory
         )
         accuracy = methods.measured(trainer, split, _trainer_rng(own))
-        tallies[methods.DP_SGD].add(accuracy, spent, delta, math.inf)
+        tallies[methods.DP_SGD.key].add(accuracy, spent, delta, math.inf)
     trained_on, held_out = len(trial.split.train_labels), len(trial.split.test_labels)
+    rows = sorted([*compared, methods.DP_SGD, methods.MAJORITY], key=lambda one: one.order)
     return Comparison(
-        rows=tuple(_row(method, tallies[method], held_out, trained_on) for method in methods.ORDER),
+        rows=tuple(_row(one, tallies[one.key], held_out, trained_on) for one in rows if not tallies[one.key].refusal),
+        left_out=tuple(f"{one.name}: {tallies[one.key].refusal}" for one in rows if tallies[one.key].refusal),
         epsilon=epsilon,
         trained_on=trained_on,
         held_out=held_out,
@@ -136,18 +141,26 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
     return config.mechanism.target_epsilon
 
 
-def _run_all(trial: Prepared, epsilon: float, tallies: Mapping[Method, _Tally]) -> None:
+def _run_all(trial: Prepared, compared: Sequence[Kind], tallies: Mapping[str, _Tally]) -> None:
     """Runs one trial of all mechanisms except DP-SGD, whose delta depends on the clusters of all trials."""
+    classes, sizes = len(trial.split.label_space), trial.sizes.tolist()
     result = run_round.play(trial, run_round.Silence())
-    guarantees = round_guarantees.of_clusters(result.rosters, trial.config, len(trial.split.label_space))
-    tallies[methods.RESAMPLING].add(_accuracy(trial, result.noisy), *_worst(guarantees))
-    for method, mechanism in _central_mechanisms(trial, epsilon):
-        released = dataclasses.replace(trial, mechanism=mechanism)
-        guarantees = central_mechanisms.of_clusters(mechanism, trial.sizes.tolist())
-        result = run_round.play(released, run_round.Silence())
-        tallies[method].add(_accuracy(released, result.noisy), *_worst(guarantees))
-    for method, accuracy in zip((methods.NONE, methods.MAJORITY), training.yardsticks(trial), strict=True):
-        tallies[method].add(accuracy, math.inf, 0.0, math.inf)
+    guarantees = round_guarantees.of_clusters(result.rosters, trial.config, classes)
+    tallies[kinds.RESAMPLING].add(_accuracy(trial, result.noisy), *_worst(guarantees))
+    for kind in (one for one in compared if one.key not in (kinds.RESAMPLING, no_privacy.KIND.key)):
+        try:
+            mechanism = central_mechanisms.created(kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes))
+            released = dataclasses.replace(trial, kind=kind, mechanism=mechanism)
+            noisy = run_round.play(released, run_round.Silence()).noisy
+        except ConfigurationError as exc:
+            if kind.create is not None:
+                raise
+            tallies[kind.key].refusal = str(exc)  # feature sums have limits that the other mechanisms lack
+            continue
+        guarantees = central_mechanisms.guarantees(kind, mechanism, sizes)[0]
+        tallies[kind.key].add(_accuracy(released, noisy), *_worst(guarantees))
+    for kind, accuracy in zip((no_privacy.KIND, methods.MAJORITY), training.yardsticks(trial), strict=True):
+        tallies[kind.key].add(accuracy, math.inf, 0.0, math.inf)
 
 
 def _accuracy(prepared: Prepared, noisy: Noisy) -> float:
@@ -170,22 +183,6 @@ def _worst(guarantees: Sequence[ClusterResult]) -> tuple[float, float, float]:
     )
 
 
-def _central_mechanisms(prepared: Prepared, epsilon: float) -> list[tuple[Method, LabelMechanism]]:
-    num_classes = len(prepared.split.label_space)
-    found = [
-        (method, central_mechanisms.mechanism_of(_of_kind(prepared.config, method.key), num_classes))
-        for method in (methods.MASKED_COUNTS, methods.UNIFORM_RR, methods.CLUSTER_RR)
-    ]
-    for method in (methods.TWO_STAGE, methods.ONE_STAGE):
-        found.append((method, methods.STAGED[method.key](num_classes, epsilon)))
-    return found
-
-
-def _of_kind(config: Config, kind: str) -> Config:
-    chosen: Mechanism = msgspec.structs.replace(config.mechanism, kind=kind)
-    return msgspec.structs.replace(config, mechanism=chosen)
-
-
 def _trainer_rng(seed: int | None) -> np.random.Generator:
     if seed is None:
         return np.random.default_rng(randomness.curator(None).getrandbits(256))
@@ -193,8 +190,12 @@ def _trainer_rng(seed: int | None) -> np.random.Generator:
     return found
 
 
-def _row(method: Method, tally: _Tally, held_out: int, trained_on: int) -> Compared:
+def _row(method: Kind, tally: _Tally, held_out: int, trained_on: int) -> Compared:
     low, high = interval(tally.accuracies, held_out=held_out, trained_on=trained_on)
+    claim = f"{CLAIMED.format(method.name)}: " if method.key == kinds.OWN else ""
+    if claim and math.isfinite(tally.local_epsilon):  # it claims to need no curator
+        method = dataclasses.replace(method, trusted="nobody", against="everybody")
+    sentence = explanations.guarantee(tally.epsilon, tally.delta, against=method.against, neighbours=method.neighbours)
     return Compared(
         key=method.key,
         name=method.name,
@@ -209,7 +210,5 @@ def _row(method: Method, tally: _Tally, held_out: int, trained_on: int) -> Compa
         local_epsilon=tally.local_epsilon,
         trusted=method.trusted,
         releases=method.releases,
-        guarantee=explanations.guarantee(
-            tally.epsilon, tally.delta, against=method.against, neighbours=method.neighbours
-        ),
+        guarantee=claim + sentence,
     )

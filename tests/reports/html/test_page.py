@@ -256,7 +256,7 @@ def test_the_comparison_names_trusted_parties():
     runs = [kept(), kept(**sections("cluster_rr")), kept(**sections("resampling", "permute"))]
     text = page.render(runs, [()] * 3)
     row = re.search(r'<th scope="row">Trusted with true labels</th>(.*?)</tr>', text)[1]
-    assert re.findall("<td>(.*?)</td>", row) == ["none", "a curator", "none; a shuffler has the changed labels"]
+    assert re.findall("<td>(.*?)</td>", row) == ["nobody", "a curator", "nobody; a shuffler has the changed labels"]
 
 
 def test_a_missing_number_of_held_out_rows_gives_no_interval():

@@ -42,7 +42,8 @@ def test_deltas_of_the_mechanisms_are_consistent(found):
     rows = by_key(found)
     assert rows["resampling"].delta == 1 / found.cluster_sizes[0] ** 2
     assert rows["dp_sgd"].delta == min(rows["resampling"].delta, 1 / found.trained_on)
-    assert {key for key, row in rows.items() if row.delta == 0} == set(rows) - {"resampling", "dp_sgd"}
+    with_delta = {"resampling", "masked_feature_sums", "dp_sgd"}
+    assert {key for key, row in rows.items() if row.delta == 0} == set(rows) - with_delta
 
 
 def test_local_epsilon_is_infinite_if_a_trusted_party_sees_true_labels(found):

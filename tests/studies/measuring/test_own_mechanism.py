@@ -6,7 +6,7 @@ import pytest
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.studies.measuring import own_mechanism
+from p2p_labeldp.studies import own_mechanism
 
 SOURCE = '''
 import numpy as np
