@@ -8,6 +8,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, Protocol
@@ -72,6 +73,15 @@ class RoundResult:
     """The learner's keys; None on engines without secret keys."""
     counted: Sequence[Counted] = ()
     conditions: ConditionsResult | None = None
+
+
+def starting(engine: str) -> AbstractContextManager[None]:
+    """Starts what the engine can start before the round is prepared, for one ``play`` in the block."""
+    if not table.named(engine).has_processes:
+        return nullcontext()
+    from p2p_labeldp.engines.processes import launcher, supervisor
+
+    return supervisor.started_early(launcher.LEARNER, launcher.ZYGOTE)
 
 
 def play(prepared: Prepared, progress: Progress) -> RoundResult:

@@ -109,12 +109,13 @@ def run(
             "given, but the peers of a local run have no enrolments; remove the key, or use the learner command",
             field="policy.enrolment_key",
         )
-    prepared = preparation.prepare(
-        config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered, kind=kind
-    )
+    with run_round.starting(engine):
+        prepared = preparation.prepare(
+            config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered, kind=kind
+        )
+        progress.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
+        played = run_round.play(prepared, progress)
     config, kind = prepared.config, prepared.kind
-    progress.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
-    played = run_round.play(prepared, progress)
     progress.learning()
     trained = time.monotonic()
     model = training.fit(prepared, played.noisy)

@@ -1,7 +1,8 @@
 """Table in shared memory with one row for each process of a local run: its id, how it ended, and its part of the clock.
 
 The table reaches a process only as an inherited descriptor, whose number is the last argument: ``--table=FD``. In the
-file, the table is followed by room for the traceback of each process.
+file, the table is followed by room for the traceback of each process. Processes can start before the table is written:
+they wait for a lock on the file.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ import tempfile
 import time
 from contextlib import suppress
 from functools import cache, partial
+from ipaddress import IPv4Address
 
 from p2p_labeldp.engines.processes import loopback_addresses
 from p2p_labeldp.network.shared_clock import BUSY, DUE, EPOCH, PEERS, Numbers, SharedClock
@@ -24,7 +26,7 @@ if sys.platform == "win32":
     raise ImportError("the engine 'processes' needs Linux or macOS")
 
 COLUMNS = 8  # of 8 bytes, so that each row has its own cache line
-_ROWS, _SIMULATED, _LOOP_SECONDS, _PACKED = range(3, 7)  # columns of the head, after those of the clock
+_ROWS, _SIMULATED, _LOOP_SECONDS, _PACKED, _LEARNER_PLACE = range(3, 8)  # columns of the head, after those of the clock
 PID, ENDED, STATUS = range(3, 6)  # columns of a row, after those of the clock
 LEARNER, ZYGOTE, FIRST_PEER = range(3)  # rows
 OPTION = "--table="
@@ -44,6 +46,13 @@ def unnamed_file() -> int:
         return os.dup(file.fileno())
 
 
+def unwritten() -> int:
+    """Returns the descriptor of a file for a table. ``inherited`` waits until ``ProcessTable.create`` has filled it."""
+    fd = unnamed_file()
+    os.lockf(fd, os.F_LOCK, 0)
+    return fd
+
+
 class ProcessTable:
     """Maps the table in the file ``fd``. ``own`` is the row of this process."""
 
@@ -56,18 +65,34 @@ class ProcessTable:
         self.simulated = bool(self.head[_SIMULATED])
 
     @classmethod
-    def create(cls, *, processes: int, peers: int, simulated: bool, packed: int = 1) -> ProcessTable:
-        """Returns a new table for a learner, a zygote and ``processes`` more. All of them are busy."""
+    def create(
+        cls,
+        *,
+        processes: int,
+        peers: int,
+        simulated: bool,
+        packed: int = 1,
+        learner: tuple[str, int] = ("127.0.0.1", 0),
+        fd: int | None = None,
+    ) -> ProcessTable:
+        """Writes a table for a learner, a zygote and ``processes`` more, all of them busy, to ``fd`` or a new file."""
         rows = FIRST_PEER + processes
         numbers = memoryview(bytearray(_ROW_BYTES * (1 + rows))).cast("d")
         numbers[EPOCH], numbers[PEERS], numbers[_ROWS], numbers[_SIMULATED] = time.time(), peers, rows, simulated
         numbers[_LOOP_SECONDS], numbers[_PACKED] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers, packed
         for row in range(rows):
             numbers[(1 + row) * COLUMNS + DUE] = BUSY
-        fd = unnamed_file()
-        with open(fd, "wb", closefd=False) as file:
-            file.write(numbers)
+        numbers[_LEARNER_PLACE] = int(IPv4Address(learner[0])) << 16 | learner[1]  # a double has room for 48 bits
+        fd = unwritten() if fd is None else fd
+        os.pwrite(fd, numbers, 0)
+        os.lockf(fd, os.F_ULOCK, 0)
         return cls(fd)
+
+    @property
+    def learner(self) -> tuple[str, int]:
+        """Host and port of the learner."""
+        host, port = divmod(int(self.head[_LEARNER_PLACE]), 1 << 16)
+        return str(IPv4Address(host)), port
 
     def row(self, number: int) -> Numbers:
         """Returns the shared numbers of one process."""
@@ -108,10 +133,18 @@ class ProcessTable:
 @cache
 def inherited() -> ProcessTable | None:
     """Returns the table that the launcher gave this process, and removes its argument. None without a launcher."""
-    return ProcessTable(int(sys.argv.pop().removeprefix(OPTION))) if sys.argv[-1].startswith(OPTION) else None
+    if not sys.argv[-1].startswith(OPTION):
+        return None
+    fd = int(sys.argv.pop().removeprefix(OPTION))
+    import fcntl  # unlike os.lockf, it goes on waiting after a signal
+
+    fcntl.lockf(fd, fcntl.LOCK_SH)
+    if not os.fstat(fd).st_size:  # the launcher was killed
+        sys.exit(1)
+    return ProcessTable(fd)
 
 
-def inherited_gateways(learner: tuple[str, int]) -> dict[tuple[str, int], tuple[str, int]]:
+def inherited_gateways() -> dict[tuple[str, int], tuple[str, int]]:
     """Returns the listener of each peer's address, if the peers of a process share that of the first one.
 
     They do so in a few packed processes on the simulated clock. Connections between processes then stay open.
@@ -122,7 +155,7 @@ def inherited_gateways(learner: tuple[str, int]) -> dict[tuple[str, int], tuple[
     peers, packed = int(table.head[PEERS]), int(table.head[_PACKED])
     if packed == 1 or peers > _GATEWAYS * packed:
         return {}
-    places = loopback_addresses.beside(learner, peers)
+    places = loopback_addresses.beside(table.learner, peers)
     return {place: places[number - number % packed] for number, place in enumerate(places)}
 
 

@@ -24,12 +24,14 @@ import pytest
 from contracts.engines import accuracy, on_arrays
 from scipy.stats import chi2
 
-from p2p_labeldp import events
+from p2p_labeldp import config, events, experiment
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Asked, Ended, Gathered, Joined, Outcome
+from p2p_labeldp.experiment import preparation
 from p2p_labeldp.protocol.manifest import Deadlines
 
 pytestmark = pytest.mark.processes
@@ -127,6 +129,16 @@ def processes_of(launcher_pid):
             if module.startswith(b"p2p_labeldp.engines.") and parent == str(launcher_pid).encode():
                 found.append(int(entry.name))
     return found
+
+
+def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fails(monkeypatch):
+    def prepare(*_, **__):
+        raise ConfigurationError(f"{len(processes_of(os.getpid()))} processes")
+
+    monkeypatch.setattr(preparation, "prepare", prepare)
+    with pytest.raises(ConfigurationError, match="2 processes"):
+        experiment.run(config.from_mapping({"data": {"name": "iris"}}), engine="processes", seed=0)
+    assert not processes_of(os.getpid())
 
 
 def started(*, peers=60):
