@@ -70,7 +70,10 @@ def plan(
     target_delta = planning.roster_delta(size) if delta is None else check_delta(delta)
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
     planner = _Planner(size, check_classes(num_classes), holding, target_delta)
-    flips = {LEARNER: planner.flip_for(0, target)}
+    if tolerated_loss is not None and target_delta == 1 / size**2:  # a round's faster search can end a little higher
+        flips = {LEARNER: planning.plan_roster(size, target, tolerated_loss, num_classes=num_classes).flip_probability}
+    else:
+        flips = {LEARNER: planner.flip_for(0, target)}
     with_colluders = target if coalition_target is None else check_target(coalition_target, "coalition_target")
     if check_count(colluders, "colluders", least=0):
         flips[COALITION] = planner.flip_for(colluders, with_colluders)
@@ -81,7 +84,7 @@ def plan(
     flip = flips[binding]
     return Plan(
         flip_probability=flip,
-        epsilon=planner.epsilon(colluders, flip),
+        epsilon=min(planner.epsilon(colluders, flip), with_colluders if colluders else target),  # it is rounded up
         delta=target_delta,
         local_epsilon=local_epsilon(flip, num_classes),
         binding=binding,

@@ -33,11 +33,8 @@ Examples:
     p2p-labeldp plan --cluster-size 100 --epsilon 1 --leaving 0.05
     p2p-labeldp plan --flip 0.1 --epsilon 0.5
 """
-_USUAL_LOSS = 0.25
-_LARGE_LOSS = (
-    f"note: with a tolerated loss above {_USUAL_LOSS}, a peer reports its own label noticeably more often than the"
-    " guarantee assumes. That delta covers this is checked in examples, not proved; see docs/conditions.md"
-)
+_CHECKED_LOSS = 0.25  # above it, the guarantee relies most on checks that are not proofs
+_UNPROVED = "note: at such a tolerated loss, parts of the guarantee are checked only in examples; see SECURITY.md"
 
 
 def command(
@@ -83,8 +80,8 @@ def command(
             record, at = _flip(cluster_size, epsilon, local_epsilon, colluders, delta, tolerated_loss, classes)
             if leaving is not None:
                 record = {"tolerated_loss": tolerated_loss, **record}
-            if (tolerated_loss or 0) > _USUAL_LOSS:
-                typer.echo(_LARGE_LOSS, err=True)
+            if (tolerated_loss or 0) > _CHECKED_LOSS:
+                typer.echo(_UNPROVED, err=True)
     if as_json:
         answer(record, as_json=True)
         return

@@ -31,7 +31,9 @@ def test_the_probability_of_a_report_is_that_of_drawn_rounds(tolerated_loss, pro
     assert drawn_share(20, tolerated_loss, probability) == pytest.approx(expected, abs=2.5 / ROUNDS**0.5)
 
 
-@pytest.mark.parametrize(("size", "probability", "classes"), [(30, 0.1, 2), (20, 0.02, 3), (2, 0.003, 2), (30, 0, 2)])
+@pytest.mark.parametrize(
+    ("size", "probability", "classes"), [(30, 0.1, 2), (100, 0.3, 2), (20, 0.02, 3), (2, 0.003, 2), (30, 0, 2)]
+)
 def test_plan_prints_the_least_tolerated_loss_and_the_flip_of_its_roster(size, probability, classes, capsys):
     assert (
         main(f"plan --cluster-size {size} --epsilon 1 --leaving {probability} --classes {classes} --json".split()) == 0
@@ -43,7 +45,7 @@ def test_plan_prints_the_least_tolerated_loss_and_the_flip_of_its_roster(size, p
     assert loss == 0 or leaving.report_probability(size, round(loss - 0.01, 2), probability) < 0.99
     signed = planning.plan_roster(size, 1.0, loss, num_classes=classes)
     assert (record["flip"], record["holding_minimum"]) == (signed.flip_probability, signed.holding_minimum)
-    assert ("not proved" in err) == (loss > 0.25)
+    assert ("only in examples" in err) == (loss > 0.25)
 
 
 @pytest.mark.parametrize(

@@ -185,6 +185,13 @@ def test_the_weight_of_the_own_label_changes_delta_by_less_than_the_missing_repo
     assert found < plan.delta
 
 
+@pytest.mark.parametrize(("size", "tolerated_loss"), [(20, 0.55), (20, 0.75), (22, 0.75)])
+def test_delta_covers_the_weight_of_the_own_label_at_the_tolerated_losses_for_leaving_members(size, tolerated_loss):
+    plan = planning.plan_roster(size, 1.0, tolerated_loss)
+    own, other = map(float, probes._label_weights(size, plan.holding_minimum, np.array(float(plan.holding_minimum))))
+    assert delta_with_own_weight(plan.holding_minimum, plan.flip_probability, 1.0, own, other) < plan.delta
+
+
 def test_the_own_label_is_at_most_a_thousandth_more_probable_than_another_if_a_twentieth_of_the_members_is_missing():
     for size in (*range(20, 400), 1000, 10_000):
         holding = planning.holding_minimum(size, 0.05)
