@@ -37,13 +37,14 @@ from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, GetManifest, ManifestReply, Message
+from p2p_labeldp.protocol.retries import silence
 from p2p_labeldp.protocol.round_outcome import collected
 from p2p_labeldp.protocol.stored_events import CommittedTo, Summed
 from p2p_labeldp.protocol.summing.collector import collector_for
 from p2p_labeldp.randomness import Stream
 
 JOIN_SPREAD_SECONDS = 1.0  # all peers start within this time
-_MANIFEST_AGAIN_SECONDS = 5.0  # of silence, after which a peer repeats its request for the manifest
+
 _MESSAGES, _LEARNER, _LEAVING = 0, 1, 20  # separate random streams
 
 
@@ -210,7 +211,7 @@ class _Round:
             spent=frozenset(self._spent),
         )
 
-    def _request_manifest(self, peer: int) -> None:
+    def _request_manifest(self, peer: int, tries: int = 1) -> None:
         """Does what ``network.host.fetch_manifest`` does. Without loss and delay, the request takes no time."""
         network, spec = self._network, self._cast.specs[peer]
         learner, sender = self._cast.learner.peer_id, self._cast.rings[peer].peer_id
@@ -219,7 +220,7 @@ class _Round:
             self._start(peer, network.request(learner, request, sender))
         elif peer in self._without_manifest and network.now < self._study.terms.deadlines.report:
             network.call(sender, learner, request, partial(self._start, peer))
-            network.at(network.now + _MANIFEST_AGAIN_SECONDS, self._request_manifest, peer)
+            network.at(network.now + silence(tries), self._request_manifest, peer, tries + 1)
 
     def _start(self, peer: int, reply: Message | str | None) -> None:
         if not isinstance(reply, ManifestReply) or peer not in self._without_manifest:

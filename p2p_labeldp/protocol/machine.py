@@ -21,7 +21,7 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Observed, Persist, Send
 from p2p_labeldp.protocol.messages import AnyMessage, Message
 
-MAX_SECONDS_A_SEND = 10.0  # longest timeout of a request
+MAX_SECONDS_A_SEND = 10.0  # longest timeout of a request that is sent once
 MIN_SECONDS_A_SEND = 0.05
 NEVER = (math.inf, "")  # time and name of the next timer if there is none
 
@@ -106,8 +106,10 @@ class StateMachine(ABC):
 
     # -- called by the state machine -------------------------------------------------------------------------------
 
-    def set_alarm(self, name: str, at: float) -> None:
-        """Sets the timer ``name``, whose handler is called at the time ``at``. This replaces an earlier setting."""
+    def set_alarm(self, name: str, at: float, handler: Callable[[float], None] | None = None) -> None:
+        """Sets the timer ``name`` to the time ``at``, and its handler if given. This replaces an earlier setting."""
+        if handler is not None:
+            self._handlers[name] = handler
         self._alarms[name] = at
         if (at, name) <= self._next:
             self._next = (at, name)
@@ -136,12 +138,20 @@ class StateMachine(ABC):
         """Stores an event. It is on disk before any later effect is carried out."""
         self._effects.append(Persist(fact))
 
-    def send(self, to: Address, message: Message, then: Continuation, now: float, until: float) -> None:
+    def send(
+        self,
+        to: Address,
+        message: Message,
+        then: Continuation,
+        now: float,
+        until: float,
+        longest: float = MAX_SECONDS_A_SEND,
+    ) -> None:
         """Sends a request. ``then`` is called with the reply, or with None if there is none by about ``until``."""
         send_id = self._next_send
         self._next_send += 1
         self._sent[send_id] = then, to, message, now
-        timeout = min(MAX_SECONDS_A_SEND, max(until - now, MIN_SECONDS_A_SEND))
+        timeout = min(longest, max(until - now, MIN_SECONDS_A_SEND))
         self._effects.append(Send(send_id, to, message, timeout))
 
     def _hear(self, send_id: int, reply: AnyMessage | None, reason: str, now: float) -> None:

@@ -22,13 +22,13 @@ KIND = "timetable"
 # Length of the exchange phase, in multiples of the time in which all rosters were delivered. For its roster a peer
 # verifies the records of all members; in the exchange phase it sends a label request and five probes.
 EXCHANGE_TIMES = 3.0
-LEAST_EXCHANGE_SECONDS = 3.0  # a peer writes to its disk several times; if that takes too long, its label is lost
+LEAST_EXCHANGE_SECONDS = 6.0  # room for several tries of a call, and for a peer's writes to its disk
 # Peers of a local run share one computer, and wait for its cores instead of the network. The factors below multiply the
 # time in which the rosters were accepted. The exchange needs about half of that time with one peer in each process, and
 # all of it with many peers per process. The rest is a margin for other programs.
 LOCAL_EXCHANGE_TIMES = 1.5
 SHORT_EXCHANGE_TIMES, SHORT_EXCHANGE_SECONDS = 3.0, 14.0  # up to this length, a larger margin costs little time
-LEAST_LOCAL_EXCHANGE_SECONDS = 6.0
+LEAST_LOCAL_EXCHANGE_SECONDS = LEAST_EXCHANGE_SECONDS
 EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of a member's six requests; the learner sends each member the timetable too
 REPORT_TIMES, LEAST_REPORT_SECONDS = 0.4, 0.5
 
@@ -57,12 +57,11 @@ def make(
         acceptance: Seconds until most members had accepted their rosters.
     """
     latest = opened.manifest.deadlines
-    if opened.manifest.study:
-        took = max(delivery, acceptance)
-        short = min(SHORT_EXCHANGE_TIMES * took, SHORT_EXCHANGE_SECONDS)
-        needed = max(LEAST_LOCAL_EXCHANGE_SECONDS, short, LOCAL_EXCHANGE_TIMES * took)
-    else:
-        needed = max(LEAST_EXCHANGE_SECONDS, EXCHANGE_TIMES * delivery)
+    took = max(delivery, acceptance)
+    short = min(SHORT_EXCHANGE_TIMES * took, SHORT_EXCHANGE_SECONDS)
+    needed = max(LEAST_LOCAL_EXCHANGE_SECONDS, short, LOCAL_EXCHANGE_TIMES * took)
+    if not opened.manifest.study:  # never shorter than in a local run, which would otherwise predict too many reports
+        needed = max(needed, LEAST_EXCHANGE_SECONDS, EXCHANGE_TIMES * delivery)
     for_all = min(EXCHANGE_SECONDS_A_MEMBER * members, latest.exchange - latest.join)
     exchange = now + max(needed, for_all)
     closing = exchange + latest.closing - latest.exchange

@@ -42,7 +42,7 @@ def test_requests_and_replies_are_lost_and_delayed_as_configured(study_of, monke
     for name, seen in (("_lost", lost), ("_latency", latencies)):
         draw = getattr(VirtualNetwork, name)
         monkeypatch.setattr(VirtualNetwork, name, lambda *given, d=draw, s=seen: s.append(d(*given)) or s[-1])
-    played = virtual.play(replace(study_of(seed=2, sizes=(30,)), conditions=Conditions(message_loss=0.2, delay=0.3)))
+    played = virtual.play(replace(study_of(seed=2, sizes=(50,)), conditions=Conditions(message_loss=0.2, delay=0.3)))
     assert len(lost) == played.messages > 1000
     assert statistics.fmean(lost) == pytest.approx(0.2, abs=0.07)
     assert statistics.fmean(latencies) == pytest.approx(0.31, abs=0.05)

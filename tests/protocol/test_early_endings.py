@@ -260,7 +260,8 @@ def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_
 
 
 @pytest.mark.parametrize(
-    ("local", "took", "seconds"), [(True, 3, 9), (True, 7, 14), (True, 10, 15), (False, 10, 24), (False, 0.1, 3)]
+    ("local", "took", "seconds"),
+    [(True, 3, 9), (True, 7, 14), (True, 10, 15), (False, 10, 24), (False, 0.1, 6), (False, 3, 9)],
 )
 def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, local, took, seconds):
     parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))

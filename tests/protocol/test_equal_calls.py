@@ -43,13 +43,13 @@ def faster_probes(monkeypatch):
 
 def request_last(monkeypatch):
     """One timer sends all calls, but the label request leaves after the probes."""
-    send = probes.Calls.on_alarm
+    send = probes.Calls._send
 
     def unequal(self, now):
         self._open = dict(sorted(self._open.items(), key=lambda call: not isinstance(call[1], Probe)))
         send(self, now)
 
-    monkeypatch.setattr(probes.Calls, "on_alarm", unequal)
+    monkeypatch.setattr(probes.Calls, "_send", unequal)
 
 
 @pytest.mark.parametrize(("switch_off", "first"), [(faster_probes, 20), (request_last, 2)])

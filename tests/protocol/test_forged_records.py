@@ -16,6 +16,7 @@ from p2p_labeldp.events import Outcome, Reason, Rejected
 from p2p_labeldp.protocol.gossip import directory
 from p2p_labeldp.protocol.gossip.directory import KIND, Directory, PeerRecord, sign_record
 from p2p_labeldp.protocol.gossip.record_set import Entry, GossipSet, open_entry
+from p2p_labeldp.protocol.learner.peer_discovery import PeerDiscovery
 from p2p_labeldp.protocol.learner.peer_records import PeerRecords
 from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Push, Topic
 from protocol.little_round import gathered, keys, record
@@ -190,6 +191,7 @@ def test_without_the_comparison_of_sequence_numbers_an_older_record_is_accepted(
 
     monkeypatch.setattr(GossipSet, "add", latest_wins)
     monkeypatch.setattr(GossipSet, "knows", lambda *_: False)
+    monkeypatch.setattr(PeerDiscovery, "records_for", lambda *_: ())
     scene = told(study, older, at=15.9)  # the last word; gossip would go on swapping them
     assert "before" in hosts_known(scene)
 

@@ -12,7 +12,7 @@ from p2p_labeldp.events import Outcome, Reason, Reported
 from p2p_labeldp.protocol import report as reports
 from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
-from p2p_labeldp.protocol.messages import Answer, Ask, Done, Push, Receipt, Refusal, Report, Topic
+from p2p_labeldp.protocol.messages import Answer, Ask, Push, Receipt, Refusal, Report, Topic
 from p2p_labeldp.protocol.peer.peer import PeerState
 from p2p_labeldp.protocol.report import answer_info
 from protocol.little_round import (
@@ -205,7 +205,7 @@ def test_the_reply_of_the_learner_determines_the_outcome(reply, expected):
     assert hand.end == expected
 
 
-@pytest.mark.parametrize("reply", [None, Refusal("not_yet", retry=True), Done()])
+@pytest.mark.parametrize("reply", [None, Refusal("not_yet", retry=True)])
 def test_the_same_report_is_sent_again_until_there_is_a_receipt(reply):
     hand, send = reporting()
     if reply is None:

@@ -177,7 +177,7 @@ def test_a_peer_that_is_excluded_because_its_key_is_used_twice_refuses_the_roste
 @pytest.mark.parametrize(
     "reply", [None, Refusal("not_yet", retry=True), Refusal("no_roster"), Refusal("odd"), RosterReply]
 )
-def test_the_roster_is_requested_until_it_arrives_or_the_exchange_ends(reply):
+def test_the_roster_is_requested_until_the_reply_is_final_or_the_exchange_ends(reply):
     hand = gathered()
     if reply is None:
         hand.fail(hand.sent(GetRoster)[0], "timeout", DEADLINES.join + 3.4)
@@ -186,7 +186,7 @@ def test_the_roster_is_requested_until_it_arrives_or_the_exchange_ends(reply):
     else:
         hand.answer(hand.sent(GetRoster)[0], reply, DEADLINES.join + 3.4)
     hand.run(DEADLINES.join + 4.5)
-    assert len(hand.sent(GetRoster)) == (1 if reply is RosterReply else 2)
+    assert len(hand.sent(GetRoster)) == (2 if reply in (None, Refusal("not_yet", retry=True)) else 1)
     if reply is not RosterReply:
         hand.run(DEADLINES.exchange)
         assert hand.end == (Outcome.UNREACHABLE, None)

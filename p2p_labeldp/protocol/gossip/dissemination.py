@@ -62,7 +62,7 @@ TIMED_HUB_VISITS, TIMED_BUSY_TIMES = 4, 1.0
 PATIENCE_PERIODS = 3  # timeout of an exchange; a suspended member must not delay the others
 MIN_PATIENCE_SECONDS = 1.0
 # Exchanges without a reply yet. While joining, a second one helps if the first is lost. In the short closing phase, it
-# would only add to the load of a busy computer.
+# would only add to the load of a busy computer, so it starts only if exchanges get lost.
 MAX_PENDING = {Topic.DIRECTORY: 2, Topic.CLOSING: 1}
 TOLD = 4  # members to which each peer sends a proof against the learner; others get it when they gossip
 ALARM = "gossip"
@@ -140,6 +140,8 @@ class Dissemination:
         self._quiet = 0
         self._skipped_tick = False  # whether the last tick was skipped to wait for a reply
         self._reply_seconds = 0.0  # seconds that the last exchanges took, on average
+        self._timed_out = False  # whether any exchange has timed out
+        self._loses = False  # whether a later one of ready records was quick: then the cause was loss, not a queue
         self._busy_times, self._max_hub_visits = BUSY_TIMES, dict(HUB_VISITS)
         self.told_by: set[bytes] = set()  # members that have told this peer which members they know
         self._pending: collections.Counter[Topic] = collections.Counter()
@@ -168,7 +170,7 @@ class Dissemination:
         self._ask_for_roster(now)
         if self.closing.complete:
             return
-        if self._pending[Topic.CLOSING] < MAX_PENDING[Topic.CLOSING]:
+        if self._loses or self._pending[Topic.CLOSING] < MAX_PENDING[Topic.CLOSING]:
             member = self._hub(Topic.CLOSING, members)
             if member is None:
                 member = self._rng.choice([other for other in members if other != self._me])
@@ -297,9 +299,11 @@ class Dissemination:
 
         began = now
 
-        def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
+        def on_reply(reply: AnyMessage | None, reason: str, now: float) -> None:
             self._pending[topic] -= 1
+            self._timed_out |= reason == "timeout"
             if reply is not None:
+                self._loses |= self._timed_out and topic is Topic.CLOSING and now - began < self._period
                 self._reply_seconds = (self._reply_seconds + now - began) / 2
             not_yet = reply is None or (isinstance(reply, Refusal) and reply.retry)  # no process, or no round so far
             if not_yet:

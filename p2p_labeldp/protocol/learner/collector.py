@@ -122,7 +122,6 @@ class Collector(StateMachine):
             "pull": gathering.on_pull,
             "final pull": gathering.on_final_pull,
             "join": self._on_join_deadline,
-            early_endings.DELIVERY_ALARM: early.on_deliver,
             early_endings.TIMETABLE_ALARM: early.on_timetable,
             "closing": self._on_closing_deadline,
             "end": self._on_end,

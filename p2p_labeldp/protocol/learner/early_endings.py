@@ -7,8 +7,8 @@ have accepted, the deadlines of the manifest stay. A member that gets neither me
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Iterable
+from functools import partial
 
 import msgspec
 
@@ -20,9 +20,10 @@ from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines, OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, Begin, Done, Message, Refusal, RosterReply
+from p2p_labeldp.protocol.retries import Retries, Try, is_final
 
 SEND_SECONDS = 10.0
-# Pause before a message is repeated, in gossip periods. A roster must list every member that a peer has known for half
+# Beat on which messages are repeated, in gossip periods. A roster must list every member that a peer has known for half
 # a period. After a longer pause, this includes the members that the peer learned of just after the first message.
 AGAIN_PERIODS = 0.6
 # The gossip period of a large local run is almost a minute. With a period above 2 s, peers may therefore check their
@@ -58,13 +59,11 @@ class EarlyEndings:
         self._began = 0.0
         self._delivery = 0.0  # seconds until the last member replied to its first message; lost ones don't count
         self._to_deliver: dict[Address, list[Message]] = {}  # for each member, the next message first
-        self._unheard: set[Address] = set()  # members that have not replied to their first message
+        self._unheard: set[Address] = set()  # members to which no message was sent yet
         self._accepted: dict[Address, float] = {}  # seconds until each member accepted its roster, in ascending order
-        self._to_retry: list[Address] = []
         self._have_records: set[Address] = set()  # members that have just taken the records, but not yet the roster
-        self._pause = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
-        self._waiting: deque[Address] = deque()  # members whose next message is due
-        self._pending = 0
+        beat = min(AGAIN_PERIODS * opened.manifest.gossip_period, MAX_AGAIN_SECONDS)
+        self._retries = Retries(machine, DELIVERY_ALARM, beat=beat, at_once=MAX_PENDING)
         self._clusters: list[tuple[int, list[Address]]] = []  # holding minimum and members of each
 
     def begin(self, rosters: Iterable[tuple[ClusterRoster | None, list[PeerEntry]]], now: float) -> None:
@@ -88,41 +87,30 @@ class EarlyEndings:
         self._deliver(self._to_deliver, now)
 
     def _deliver(self, members: Iterable[Address], now: float) -> None:
-        """Queues these members for their next message, and sends from the queue up to ``MAX_PENDING`` open requests."""
-        self._waiting.extend(members)
-        while self._waiting and self._pending < MAX_PENDING:
-            if (member := self._waiting.popleft()) in self._to_deliver:
-                self._pending += 1
-                self._send(member, now)
+        """Sends each of these members its next message."""
+        for member in members:
+            self._retries.add(partial(self._try, member), now)
 
-    def _send(self, member: Address, now: float) -> None:
+    def _try(self, member: Address) -> Try:
         message = sent = self._to_deliver[member][0]
+        first = member in self._unheard
+        self._unheard.discard(member)
         if isinstance(message, RosterReply) and member in self._have_records:
             self._have_records.remove(member)  # left out only once, because a member that restarts needs them again
             sent = msgspec.structs.replace(message, records=())
 
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
-            self._pending -= 1
-            self._deliver((), now)
-            if member in self._unheard:
-                self._unheard.remove(member)
-                if reply is not None:
-                    self._delivery = now - self._began
-            queue = self._to_deliver.get(member)
-            if queue is None or queue[0] is not message:
-                return
-            if reply is None or (isinstance(reply, Refusal) and reply.retry):
+            if first and reply is not None:
+                self._delivery = now - self._began
+            if not is_final(reply):
                 if reply == Refusal("not_yet", retry=True) and sent is message:
                     self._have_records.add(member)
-                self._to_retry.append(member)
-                if len(self._to_retry) == 1:
-                    self._machine.set_alarm(DELIVERY_ALARM, now + self._pause)
                 return
             if isinstance(message, RosterReply) and reply == Done():
                 self._accepted[member] = now - self._began
             self._confirmed(member, final=reply != Done(), now=now)
 
-        self._machine.send(member, sent, on_reply, now, now + SEND_SECONDS)
+        return member, sent, on_reply
 
     def _confirmed(self, member: Address, *, final: bool, now: float) -> None:
         """Moves on to a member's next queued message. After a permanent refusal (``final``), drops all its messages."""
@@ -137,8 +125,7 @@ class EarlyEndings:
 
     def on_deliver(self, now: float) -> None:
         """Sends the roster or timetable again to members that did not reply or were not ready."""
-        members, self._to_retry = self._to_retry, []
-        self._deliver(members, now)
+        self._retries.on_beat(now)
 
     def on_timetable(self, now: float) -> None:
         """Signs and sends the timetable. The second call, at the end of the exchange phase, stops all deliveries."""
@@ -161,7 +148,6 @@ class EarlyEndings:
             return
         envelope, ends = signed
         self._signed(envelope, ends, now)
-        self._pause = min(self._pause, AGAIN_PERIODS * (ends.exchange - now))
         self._machine.set_alarm(TIMETABLE_ALARM, ends.exchange)
         for queue in self._to_deliver.values():
             queue.append(Begin(envelope))
@@ -171,8 +157,8 @@ class EarlyEndings:
     def end(self) -> None:
         """Stops sending rosters and timetables."""
         self._to_deliver.clear()
-        for alarm in (DELIVERY_ALARM, TIMETABLE_ALARM):
-            self._machine.clear_alarm(alarm)
+        self._retries.stop()
+        self._machine.clear_alarm(TIMETABLE_ALARM)
 
     def release(self, now: float) -> None:
         """Tells members to exit, as all reports have arrived. Skipped in a local run, whose launcher ends the peers."""

@@ -155,10 +155,10 @@ class PeerDiscovery:
         """Returns the records that a member gets with its roster.
 
         A peer with a wrong first contact is known only to the learner. Without its record, all members would refuse the
-        roster. A local run sends no records, because all its contacts are right.
+        roster. The records also make up for lost gossip.
         """
         known = self._records.of(cluster)
-        if self._terms.study or known is None or member not in known or len(known) > MAX_EARLY_MEMBERS:
+        if known is None or member not in known or len(known) > MAX_EARLY_MEMBERS:
             return ()
         return tuple(entry.envelope for entry in known)
 

@@ -35,6 +35,7 @@ from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
 from p2p_labeldp.protocol.peer.timeouts import LEAST_TIMED_SECONDS, exchange_is_shorter
+from p2p_labeldp.protocol.retries import Try
 from p2p_labeldp.protocol.stored_events import TimedBy
 
 TOLD_BY = 2  # other members that must have told a peer whom they know, before it takes a roster early
@@ -76,14 +77,13 @@ class EarlyPhases:
         record of every peer."""
         peer = self._peer
 
-        def replied(reply: AnyMessage | None, _reason: str, now: float) -> None:
-            if reply is None:
-                peer.set_alarm(RECORD_ALARM, now + peer.period)
+        def make() -> Try | None:
+            own = peer.directory.find(peer.keys.peer_id)
+            if own is None or peer.state is not PeerState.JOINING:
+                return None
+            return peer.learner, Push(peer.opened.round_id, Topic.DIRECTORY, (own.envelope,)), lambda *_: None
 
-        own = peer.directory.find(peer.keys.peer_id)
-        if own is not None and peer.state is PeerState.JOINING:
-            push = Push(peer.opened.round_id, Topic.DIRECTORY, (own.envelope,))
-            peer.send(peer.learner, push, replied, now, peer.deadlines.join)
+        peer.request(RECORD_ALARM, make, now, peer.deadlines.join)
 
     def take_roster(self, message: RosterReply | Refusal, now: float) -> Message:
         """Handles an early roster from the learner, or its notice that this peer is alone in its cluster."""

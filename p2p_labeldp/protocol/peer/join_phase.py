@@ -21,6 +21,7 @@ from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.label_ledger import Spent
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.retries import Try
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import GatheredThese
 
@@ -101,11 +102,15 @@ class JoinPhase:
     def on_fetch_roster(self, now: float) -> None:
         """Requests the roster from the learner."""
         peer = self._peer
-        request = GetRoster(peer.opened.round_id, peer.cluster)
-        peer.send(peer.learner, request, self.take_roster, now, peer.deadlines.exchange)
+        fetch = peer.learner, GetRoster(peer.opened.round_id, peer.cluster), self.take_roster
+
+        def make() -> Try | None:
+            return fetch if peer.state is PeerState.COMMITTING and self._pending is None else None
+
+        peer.request("roster again", make, now, peer.deadlines.exchange)
 
     def take_roster(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
-        """Checks a roster that the learner sent. After any other reply, the peer asks again or abstains."""
+        """Checks a roster that the learner sent. A peer that is alone in its cluster abstains."""
         peer = self._peer
         if peer.state is not PeerState.COMMITTING:
             return
@@ -113,7 +118,6 @@ class JoinPhase:
             peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)  # the learner signs none for a cluster of one
             return
         if not isinstance(reply, RosterReply):
-            peer.again("roster", now, peer.deadlines.exchange)
             return
         try:
             self._pending = roster.open_roster(reply.roster, keys=peer.keys, opened=peer.opened, cluster=peer.cluster)

@@ -35,7 +35,7 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.peer import early_phases, probes, restart
+from p2p_labeldp.protocol.peer import early_phases, restart
 from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
@@ -179,10 +179,8 @@ class Peer(Participant):
             "snapshot": self._joining.on_snapshot,
             "join": self._joining.on_join_deadline,
             "roster": self._joining.on_fetch_roster,
-            early_phases.RECORD_ALARM: self._early.send_record,
             early_phases.ALARM: self._early.on_ask,
             "first ask": self._exchanging.on_first_ask,
-            probes.ALARM: self._exchanging.on_ask,
             "last quarter": self._exchanging.on_last_quarter,
             "exchange": self._on_exchange_deadline,
             "closing": reporting.on_closing_deadline,

@@ -8,7 +8,8 @@ Whom a peer calls, and when, must not depend on its selection:
 
 * It calls k + 1 different other members in random order. The selected member gets the label request, the others a
   probe. A peer that selected itself probes one more member instead, the stand-in.
-* One timer sends and repeats all calls. No reply or failure moves it, and no reply is stored while a call is open.
+* All calls leave together, and are repeated on the same beats by a rule that does not know their kind (``retries``).
+  No reply or failure moves the beats, and no reply is stored while a call is open.
 * A member does the same work for both kinds of call (``exchange_phase``).
 
     silent    called members that have not confirmed their call
@@ -24,8 +25,10 @@ from functools import partial
 from p2p_labeldp.accounting.probes import number_of_probes, tolerated_silence
 from p2p_labeldp.events import Answered, Reason
 from p2p_labeldp.protocol.gossip.directory import address_of
-from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Probe, Refusal
+from p2p_labeldp.protocol.messages import Answer, AnyMessage, Ask, Done, Probe
 from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.peer.timeouts import BEATS
+from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import AskedFor, HeldBox
 from p2p_labeldp.randomness import Randomness, probes
@@ -64,6 +67,7 @@ class Calls:
         self._peer = peer
         self._open: dict[bytes, Ask | Probe] = {}  # calls without a final reply, in the order of sending
         self._answer: Answer | None = None  # of the selected member, until it is stored
+        self._retries: Retries | None = None
 
     def begin(self, now: float) -> None:
         """Selects the member and sends all calls. A restarted peer repeats them all, even if it holds an answer."""
@@ -79,7 +83,14 @@ class Calls:
         peer.randomness.gossip().shuffle(peer.my.silent)  # not `peer.rng`: seeded runs keep their gossip
         probe = Probe(roster.roster.round_id, roster.digest)
         self._open = {member: exchange.ask() if member == exchange.mate else probe for member in peer.my.silent}
-        self.on_alarm(now)
+        self._send(now)
+
+    def _send(self, now: float) -> None:
+        peer, ends = self._peer, self._peer.deadlines
+        beat = (ends.exchange - ends.join) / BEATS
+        self._retries = Retries(peer, ALARM, beat=beat, patience=peer.patience, until=ends.exchange, last=peer.last_try)
+        for member in self._open:
+            self._retries.add(partial(self._try, member), now)
 
     def draw(self) -> list[bytes]:
         """Returns the members to call, and notes which of them count as probed."""
@@ -89,25 +100,24 @@ class Calls:
         return called
 
     def on_alarm(self, now: float) -> None:
-        """Sends each open call, unless it is too late for another try. Earlier tries can still be answered."""
-        peer = self._peer
-        if now > peer.last_try:
-            return
-        for member, message in self._open.items():
-            entry = peer.directory.find(member)
-            if entry is None:  # excluded in the meantime, so it stays silent
-                self._failed(member, "unreachable")
-            else:
-                peer.send(address_of(entry), message, partial(self._take, member), now, peer.answer_by(now))
-        peer.set_alarm(ALARM, now + peer.between_tries)
+        """Repeats the calls that are due."""
+        if self._retries is not None:
+            self._retries.on_beat(now)
 
     on_probe = on_alarm  # its name in version 0.1.0
 
+    def _try(self, member: bytes) -> Try | None:
+        entry = self._peer.directory.find(member)
+        if entry is None:  # excluded in the meantime, so it stays silent
+            self._failed(member, "unreachable")
+            return None
+        return address_of(entry), self._open[member], partial(self._take, member)
+
     def _take(self, member: bytes, reply: AnyMessage | None, reason: str, now: float) -> None:
         peer = self._peer
-        if peer.state is not PeerState.EXCHANGING or member not in self._open:
+        if peer.state is not PeerState.EXCHANGING:
             return
-        if reply is None or (isinstance(reply, Refusal) and reply.retry):
+        if not is_final(reply):
             self._failed(member, reason)
             return
         confirmation = Answer if isinstance(self._open.pop(member), Ask) else Done

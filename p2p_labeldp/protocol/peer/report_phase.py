@@ -65,7 +65,7 @@ class ReportPhase:
         peer.set_alarm("report", max(now, cleared.report_at))
 
     def on_report(self, now: float) -> None:
-        """Sends the report, which is created by the first call."""
+        """Sends the report until the learner replies. After a restart, it can exist already."""
         peer, part = self._peer, self._peer.my
         if part.report is None:
             assert part.exchange.box is not None  # only a peer that holds an answer may report
@@ -77,7 +77,8 @@ class ReportPhase:
                 round_key=peer.opened.manifest.round_key,
             )
             peer.persist(ReportedAs(peer=peer.name, at=now, sealed=part.report.sealed))
-        peer.send(peer.learner, part.report, self._take_receipt, now, self._latest)
+        sent = peer.learner, part.report, self._take_receipt
+        peer.request("report again", lambda: sent, now, self._latest)
 
     def _take_receipt(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         peer, sent = self._peer, self._peer.my.report
@@ -96,8 +97,6 @@ class ReportPhase:
                 peer.end(Outcome.INVALID, Reason.BAD_BOX, now)
             case Refusal(retry=False):
                 peer.end(Outcome.FAILED, Reason.NO_RECEIPT, now)
-            case _:
-                peer.again("report", now, self._latest)
 
     @property
     def _latest(self) -> float:

@@ -1,18 +1,18 @@
-"""How long a peer waits for an answer, and when it repeats a request.
-
-The times are shares of the exchange phase. ``machine.MAX_SECONDS_A_SEND`` also limits the wait for each single request.
-"""
+"""The times of a peer's requests, as shares of the exchange phase. ``protocol.retries`` has the rule for repeating."""
 
 from __future__ import annotations
 
 import random
+from collections.abc import Callable
 
 from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.manifest import Deadlines
+from p2p_labeldp.protocol.retries import Retries, Try
 
 ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
-REPEATS = 2  # tries of a call while the first one waits for its reply: one lost message is not silence
+REPEATS = 2  # every version repeats a refused call at least this often within ``patience``
+BEATS = 20  # of the calls in an exchange phase; at 20 % loss a call needs room for about eight tries
 # Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
 FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
 # Members of version 0.1.0 confirm a probe faster than they answer a label request, because only the answer is stored.
@@ -44,13 +44,13 @@ class RetryingMachine(StateMachine):
 
     @property
     def patience(self) -> float:
-        """Seconds for which a try of a label request or probe waits for its reply."""
+        """Seconds after which a label request or probe is repeated although no other call has a reply."""
         tries = TIMED_TRIES if self.timetable else ASK_TRIES
         return (self.deadlines.exchange - self.deadlines.join) / tries
 
     @property
     def between_tries(self) -> float:
-        """Seconds after which a label request or probe without a final reply is sent again."""
+        """Longest time until a member repeats a label request or probe that was refused for now."""
         return self.patience / REPEATS
 
     @property
@@ -63,12 +63,16 @@ class RetryingMachine(StateMachine):
         """Latest time at which a peer can accept its roster and still get a try of every call to it."""
         return min(self.deadlines.exchange - self.repeat_seconds, self.last_try - self.between_tries)
 
+    def request(self, alarm: str, make: Callable[[], Try | None], now: float, until: float) -> None:
+        """Sends the learner a request, and repeats it up to ``until``. ``Retries.add`` explains ``make``."""
+        Retries(self, alarm, beat=self.repeat_seconds / 2, until=until).add(make, now)
+
     def answer_by(self, now: float) -> float:
-        """Returns until when a label request or probe that is sent ``now`` waits for its reply."""
+        """Returns when the ``patience`` for a call that is sent ``now`` ends. Only programs call it."""
         return min(self.deadlines.exchange, now + self.patience)
 
     def again(self, alarm: str, now: float, until: float) -> None:
-        """Sets the timer that repeats a failed request, unless this would be after ``until``."""
+        """Sets the timer that repeats a failed request, unless this would be after ``until``. Only programs call it."""
         at = now + self.repeat_seconds * (FASTEST_AGAIN + (SLOWEST_AGAIN - FASTEST_AGAIN) * self.rng.random())
         if at < until:
             self.set_alarm(alarm, at)

@@ -27,14 +27,15 @@ from p2p_labeldp.protocol.learner.collector import Collector, CollectorState
 from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import AnyMessage, GetManifest, Message, NoSum, Receipt, Refusal, Report
 from p2p_labeldp.protocol.report import AcceptedReport
+from p2p_labeldp.protocol.retries import Retries, Try
 from p2p_labeldp.protocol.stored_events import Heard, Replied, SignedRoster, StepEnded
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.adder import Adder
 from p2p_labeldp.protocol.summing.group_sum import GroupSum
 
 ALARM = "sums"
-TICK_PERIODS = 0.5  # gossip periods until a member that was not ready, or did not reply, is asked again
-NOTICE_PERIODS = 2  # gossip periods that the learner waits for the reply to a receipt
+TICK_PERIODS = 0.5  # gossip periods between two beats on which requests are repeated
+NOTICE_PERIODS = 2  # gossip periods of the long pause before a receipt is repeated
 
 
 def collector_for(opened: OpenedManifest) -> type[Collector]:
@@ -56,6 +57,8 @@ class SumCollector(Collector):
         self._sums: dict[int, GroupSum] = {}  # in progress
         self._addresses: dict[bytes, Address] = {}
         self._to_notify: list[bytes] = []  # members that do not know yet how their sum ended
+        self._beat = TICK_PERIODS * self._period
+        self._notices = Retries(self, "notices", beat=self._beat, patience=max(1.0, NOTICE_PERIODS * self._period))
         self._handlers |= {ALARM: self._on_tick, early_endings.TIMETABLE_ALARM: self._on_rosters_delivered}
 
     @property
@@ -132,6 +135,7 @@ class SumCollector(Collector):
             addresses=self._addresses,
             deadlines=(ends.exchange, (ends.exchange + ends.closing) / 2, ends.closing, ends.report),
             ended=partial(self._on_sum, group),
+            beat=self._beat,
         )
 
     def _on_tick(self, now: float) -> None:
@@ -144,8 +148,8 @@ class SumCollector(Collector):
                 self._persist_and_apply(SumEnded(peer=self.name, at=now, group=group, failure=failure))
         to_notify, self._to_notify = self._to_notify, []
         for member in to_notify:
-            self._notify(member, now)
-        self.set_alarm(ALARM, now + TICK_PERIODS * self._period)
+            self._notices.add(partial(self._notice, member), now)
+        self.set_alarm(ALARM, now + self._beat)
 
     def _on_sum(self, group: int, now: float) -> None:
         adder = self._sums[group].adder
@@ -179,13 +183,8 @@ class SumCollector(Collector):
                     self._accept(adder.reports[place], content, sender=member, cluster=cluster, now=now)
         return None
 
-    def _notify(self, member: bytes, now: float) -> None:
-        """Sends a member its receipt, or the reason why it gets none."""
+    def _notice(self, member: bytes) -> Try:
+        """Returns the request that tells a member its receipt, or the reason why it gets none."""
         failure = self.ended[self._cluster_of[member]].failure or Reason.NOT_SUMMED
         notice = Receipt(self.receipt_of(member)) if member in self.reports else NoSum(failure)
-
-        def on_reply(reply: AnyMessage | None, _reason: str, _now: float) -> None:
-            if reply is None or (isinstance(reply, Refusal) and reply.retry):
-                self._to_notify.append(member)
-
-        self.send(self._addresses[member], notice, on_reply, now, now + max(1.0, NOTICE_PERIODS * self._period))
+        return self._addresses[member], notice, lambda *_: None

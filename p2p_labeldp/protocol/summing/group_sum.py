@@ -7,6 +7,7 @@ the next request, so that a restarted learner signs the same lists.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from itertools import pairwise
 
 from p2p_labeldp.errors import ProtocolError, cause
@@ -15,13 +16,14 @@ from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine
 from p2p_labeldp.protocol.messages import AnyMessage, Refusal
+from p2p_labeldp.protocol.retries import Retries, Try, is_final
 from p2p_labeldp.protocol.stored_events import Replied, StepEnded
 from p2p_labeldp.protocol.summing.adder import Adder, Step
 
 # Requests of one group that wait for a reply. Members of a local run share a few cores, and with hundreds of them at
 # work at once, each would need longer than a request may take.
 AT_ONCE = 48
-TRIES = 3  # requests without a reply that fit into the shortest step
+TRIES = 3  # long pauses between tries that fit into the shortest step
 
 
 class GroupSum:
@@ -34,6 +36,7 @@ class GroupSum:
         addresses: Current address of each member, by id.
         deadlines: Latest end of each of the four steps.
         ended: Called with ``now`` when the adder has its total or has failed.
+        beat: Seconds until a request that failed is repeated.
     """
 
     def __init__(
@@ -45,6 +48,7 @@ class GroupSum:
         addresses: Mapping[bytes, Address],
         deadlines: Sequence[float],
         ended: Callable[[float], None],
+        beat: float = 0.5,
     ) -> None:
         self.adder = adder
         self._machine = machine
@@ -52,9 +56,9 @@ class GroupSum:
         self._addresses = addresses
         self._deadlines = deadlines
         self._ended = ended
-        self._patience = min(b - a for a, b in pairwise(deadlines)) / TRIES
-        self._queue: list[int] = []  # members to ask, the next one first
-        self._asked: set[int] = set()  # members with a pending request
+        patience = min(b - a for a, b in pairwise(deadlines)) / TRIES
+        self._new_retries = partial(Retries, machine, f"sum {group}", beat=beat, patience=patience, at_once=AT_ONCE)
+        self._retries: Retries | None = None  # of the current step, once it has begun
 
     def recall(self, fact: Replied | StepEnded) -> None:
         """Applies a stored reply or end of a step to the sum, to restore its state after a restart."""
@@ -64,39 +68,29 @@ class GroupSum:
             self.adder.end_step()
 
     def tick(self, now: float) -> None:
-        """Ends the current step of the sum if it is complete or overdue, and asks members whose reply is missing."""
+        """Ends the current step of the sum if it is complete or overdue, and begins the next one."""
         adder = self.adder
         if adder.step is not Step.ENDED and (not adder.waiting or now >= self._deadlines[adder.step]):
             self._machine.persist(StepEnded(peer=self._machine.name, at=now, group=self._group))
             adder.end_step()
-            self._queue, self._asked = [], set()
+            if self._retries is not None:
+                self._retries.stop()
+            self._retries = None
         if adder.step is Step.ENDED:
             self._ended(now)
-        else:
-            self._queue += sorted(adder.waiting.difference(self._asked, self._queue))
-            self._ask_next(now)
+        elif self._retries is None:
+            self._retries = self._new_retries()
+            for place in sorted(adder.waiting):
+                self._retries.add(partial(self._try, place), now)
 
-    def _ask_next(self, now: float) -> None:
-        while self._queue and len(self._asked) < AT_ONCE:
-            self._ask(self._queue.pop(0), now)
-
-    def _ask(self, place: int, now: float) -> None:
-        adder, step = self.adder, self.adder.step
-
+    def _try(self, place: int) -> Try:
         def on_reply(reply: AnyMessage | None, _reason: str, now: float) -> None:
-            if adder.step is not step or self._machine.over:
-                return
-            self._asked.remove(place)
-            if reply is not None and not (isinstance(reply, Refusal) and reply.retry):
+            if reply is not None and is_final(reply) and not self._machine.over:
                 self._take(place, reply, now)
-            if adder.waiting:
-                self._ask_next(now)
-            else:
-                self.tick(now)
+                if not self.adder.waiting:
+                    self.tick(now)
 
-        self._asked.add(place)
-        to = self._addresses[adder.terms.members[place]]
-        self._machine.send(to, adder.request(place), on_reply, now, now + self._patience)
+        return self._addresses[self.adder.terms.members[place]], self.adder.request(place), on_reply
 
     def _take(self, place: int, reply: AnyMessage, now: float) -> None:
         machine = self._machine

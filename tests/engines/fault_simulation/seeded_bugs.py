@@ -6,12 +6,14 @@ import msgspec
 
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import report, roster
+from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
 from p2p_labeldp.protocol.peer.peer import Peer
+from p2p_labeldp.protocol.peer.probes import Calls
 from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.state import PeerState
@@ -55,17 +57,18 @@ def no_memo(patch):
 
 @bug
 def second_mate_on_retry(patch):
-    on_ask, coins = ExchangePhase.on_ask, random.Random(1)
+    next_try, coins, tried = Calls._try, random.Random(1), set()
 
-    def again(self, now):
-        exchange, calls = self._peer.my.exchange, self._calls._open
-        if calls.pop(exchange.mate, None):
-            exchange.mate = coins.choice(exchange._roster.members)
-            calls[exchange.mate] = exchange.ask()
-            self._peer.my.silent.append(exchange.mate)
-        on_ask(self, now)
+    def again(self, member):
+        exchange = self._peer.my.exchange
+        to, message, then = next_try(self, member) or (None, None, None)
+        if member == exchange.mate and self in tried:
+            to = address_of(coins.choice(list(self._peer.directory.mates)))
+        elif member == exchange.mate:
+            tried.add(self)
+        return message and (to, message, then)
 
-    patch.setattr(ExchangePhase, "on_ask", again)
+    patch.setattr(Calls, "_try", again)
 
 
 @bug

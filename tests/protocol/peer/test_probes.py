@@ -80,7 +80,8 @@ def test_the_label_request_has_a_uniform_place_among_the_calls():
     assert min(map(places.count, range(6))) >= 4
 
 
-def test_all_calls_are_repeated_together_and_none_starts_just_before_the_deadline():
+def tries_of_silent_calls(place, result):
+    """Returns the calls that leave at each moment. Only the first try at ``place`` has a result, at once."""
     hand = committed(members=MANY)
     hand.silent = [address(member) for member in MANY]
     tries = {}
@@ -88,12 +89,36 @@ def test_all_calls_are_repeated_together_and_none_starts_just_before_the_deadlin
         before = len(hand.sent(Ask | Probe))
         hand.run(now)
         if sent := hand.sent(Ask | Probe)[before:]:
-            tries[now] = [(send.to, send.message) for send in sent]
-            assert len({send.timeout for send in sent}) == 1
-            hand.fail(hand.sent(Ask)[-1], "unreachable", now)  # must not bring the next label request forward
-    assert len(tries) > 1
-    assert all(one == tries[min(tries)] for one in tries.values())
-    assert DEADLINES.exchange - 1.5 < max(tries) <= DEADLINES.exchange - 0.5
+            first = [send.to for send in hand.sent(Ask | Probe)[:6]]
+            tries[now] = [(first.index(send.to) == place, send.timeout) for send in sent]
+            if not before:
+                result(hand, sent[place], now)
+    return {now: sorted(sent) for now, sent in tries.items()}
+
+
+@pytest.mark.parametrize(
+    "result",
+    [
+        lambda *_: None,
+        lambda hand, send, now: hand.fail(send, "unreachable", now),
+        lambda hand, send, now: hand.answer(send, Refusal("not_ready", retry=True), now),
+        lambda hand, send, now: hand.answer(send, Answer(b"box") if isinstance(send.message, Ask) else Done(), now),
+    ],
+)
+def test_a_result_of_the_label_request_has_the_same_effect_on_all_tries_as_that_of_a_probe(result):
+    tries = [tries_of_silent_calls(place, result) for place in range(6)]
+    assert all(one == tries[0] for one in tries)
+    assert len(tries[0]) > 1
+    assert DEADLINES.exchange - 1.0 < max(tries[0]) <= DEADLINES.exchange - 0.5  # none starts in the margin
+
+
+def test_a_second_answer_is_ignored():
+    hand = committed(members=MANY)
+    hand.run(DEADLINES.exchange - 0.5)
+    first, second, *_ = hand.sent(Ask)
+    hand.answer(second, Answer(b"box"), DEADLINES.exchange - 0.4)
+    hand.answer(first, Answer(b"another"), DEADLINES.exchange - 0.3)
+    assert [fact.box for fact in hand.persisted(Held)] == [b"box"]
 
 
 def test_the_answer_is_stored_only_when_no_call_is_open():
@@ -127,7 +152,7 @@ def test_a_probe_without_a_reply_is_sent_again_to_the_same_member():
     later = [send.to for send in hand.sent(Probe)[5:]]
     assert {first[0].to, first[1].to} <= set(later)
     assert first[2].to not in later  # it refused for good
-    assert len(later) <= 4 * 5
+    assert len(later) <= 4 * 10  # half of the phase has ten beats
 
 
 @pytest.mark.parametrize("sender", [2, 9])

@@ -1,0 +1,126 @@
+"""Two models of a retry storm: rounds in which every message waits in a queue, and none is lost.
+
+    PYTHONPATH=tests python -m protocol.storms learner 20 25 30      # milliseconds that the learner needs for a message
+    PYTHONPATH=tests python -m protocol.storms computer 1.5 2.25     # the same for one queue that all parties share
+
+A party that repeats too early makes the queue longer, until no reply comes in time. The round is the demo's, with the
+phases that it has on two cores. The models use only the interface of the state machines, so they also run on a release.
+"""
+
+from __future__ import annotations
+
+import heapq
+import itertools
+import random
+import sys
+from functools import partial
+
+from p2p_labeldp import config, experiment
+from p2p_labeldp.engines import virtual
+from p2p_labeldp.engines.interface import of_study
+from p2p_labeldp.protocol import retries
+from p2p_labeldp.protocol.effects import Send
+from p2p_labeldp.protocol.messages import GetManifest
+from p2p_labeldp.protocol.summing.collector import collector_for
+
+PHASES = {"join": 26, "exchange": 16, "closing": 22, "report": 7}
+DEMO = ["network.gossip_period=2.275", *(f"exchange.deadlines.{name}={seconds}" for name, seconds in PHASES.items())]
+
+
+def study(settings=DEMO, seed=0):
+    return experiment.prepare(config.load("breast-cancer", settings), engine="virtual", seed=seed).study
+
+
+class Storm:
+    """One round in which each request and each reply takes ``seconds`` in a queue at its recipient.
+
+    In the model ``learner`` only the learner has a queue. In the model ``computer`` all parties share one.
+    """
+
+    def __init__(self, study, model, seconds):
+        self.now, self.messages = 0.0, 0
+        self._model, self._seconds, self._free_at = model, seconds, 0.0
+        self._rng, self._heap, self._count = random.Random(study.seed), [], itertools.count()
+        self._cast = cast = virtual.cast(study)
+        self._learner = cast.learner.peer_id
+        self.collector = collector_for(cast.opened)(
+            envelope=cast.envelope,
+            opened=cast.opened,
+            keys=cast.learner_keys,
+            round_keys=cast.round_keys,
+            rng=self._rng,
+        )
+        self.parties, self._timers = {self._learner: self.collector}, {}
+        self._call(self._learner, self.collector.start)
+        for spec, ring in zip(cast.specs, cast.rings, strict=True):
+            self._at(virtual.joins_at(study.seed, spec.ordinal), partial(self._fetch_manifest, spec, ring, 1))
+        while self._heap and self.now < study.terms.deadlines.report + 6:
+            self.now, _, action = heapq.heappop(self._heap)
+            action()
+        self.reports = len(self.collector.reports)
+
+    def _at(self, when, action):
+        heapq.heappush(self._heap, (when, next(self._count), action))
+
+    def _fetch_manifest(self, spec, ring, tries):
+        """Follows ``network.host.fetch_manifest``."""
+
+        def start(reply):
+            if reply is not None and ring.peer_id not in self.parties:
+                self.parties[ring.peer_id] = peer = of_study(spec, ring).peer(self._cast.opened)
+                self._call(ring.peer_id, peer.start)
+
+        if ring.peer_id not in self.parties:
+            pause = retries.silence(tries)
+            self._request(ring.peer_id, self._learner, GetManifest(spec.host, spec.port), retries.timeout(pause), start)
+            self._at(self.now + pause, partial(self._fetch_manifest, spec, ring, tries + 1))
+
+    def _call(self, party, method, *given):
+        """Calls a method of a party's state machine, and carries out its effects."""
+        machine = self.parties[party]
+        result = method(*given, self.now)
+        for send in machine.effects():
+            if isinstance(send, Send):
+                self._request(party, send.to.peer_id, send.message, send.timeout, partial(self._hear, party, send))
+        due = machine.wake_at()
+        if due is not None and due != self._timers.get(party):
+            self._timers[party] = due
+            self._at(max(due, self.now), partial(self._call, party, machine.wake))
+        return result
+
+    def _hear(self, party, send, reply):
+        machine = self.parties[party]
+        if reply is None:
+            self._call(party, machine.failed, send.send_id, "timeout")
+        else:
+            self._call(party, machine.answered, send.send_id, reply)
+
+    def _request(self, sender, to, message, timeout, then):
+        waiting = [then]
+
+        def finish(reply):
+            if waiting:
+                waiting.pop()(reply)
+
+        def handle():
+            reply = self._call(to, self.parties[to].receive, message, sender) if to in self.parties else None
+            self._travel(sender, partial(finish, reply))
+
+        self._at(self.now + timeout, partial(finish, None))
+        self._travel(to, handle)
+
+    def _travel(self, to, action):
+        def queue():
+            self._free_at = max(self._free_at, self.now) + self._seconds
+            self._at(self._free_at, action)
+
+        self.messages += 1
+        queued = self._model == "computer" or to == self._learner
+        self._at(self.now + self._rng.uniform(0.001, 0.02), queue if queued else action)
+
+
+if __name__ == "__main__":
+    demo = study()
+    for milliseconds in sys.argv[2:]:
+        storm = Storm(demo, sys.argv[1], float(milliseconds) / 1000)
+        print(f"{milliseconds} ms: {storm.reports} of {len(demo)} report, {storm.messages} messages")
