@@ -2,6 +2,7 @@
 
 LabelDPError
   ConfigurationError         impossible parameters; raised before anything runs
+    InUse                      another process has locked a file or directory
   PrivacyError               going on would void the guarantee; never retried
     BudgetExhausted            the privacy budget of a peer is spent
     LabelAlreadyReleased       a label is released only once
@@ -44,6 +45,10 @@ class ConfigurationError(LabelDPError):
     def __init__(self, message: str, *, field: str | None = None) -> None:
         super().__init__(f"{field}: {message}" if field else message)
         self.field = field
+
+
+class InUse(ConfigurationError):
+    """Another process has locked a file or directory. The same command can succeed later."""
 
 
 @contextmanager

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -11,7 +10,7 @@ import typer
 from p2p_labeldp.cli.options.peer_address import peer_id
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import read_enrolment as read_enrolment
 
 HELP = """Sign the enrolment of a peer.
 
@@ -43,32 +42,3 @@ def command(
     new_file.write(out, admission.enrol(enrolled, keys), mode=0o666, field="--out")
     found = {"peer": enrolled.hex(), "enrolment_key": keys.peer_id.hex(), "file": out}
     typer.echo(json.dumps(found) if as_json else f"peer {found['peer']} enrolled by key {found['enrolment_key']}")
-
-
-def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
-    """Returns the enrolment in a file, and the id of the key that signed it.
-
-    Raises:
-        ConfigurationError: The file cannot be read, is not an enrolment, or is that of another peer.
-    """
-    from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.errors import ProtocolError
-    from p2p_labeldp.protocol import admission
-
-    try:
-        with Path(file).open("rb") as opened:
-            enrolment = opened.read(admission.MAX_ENROLMENT_BYTES + 1)
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="--enrolment") from exc
-    try:
-        signer, enrolled = admission.signer_of(enrolment, Keys(bytes(32)))  # any key can verify
-    except ProtocolError as exc:
-        raise ConfigurationError(
-            f"{file!r} is not an enrolment; create one with `p2p-labeldp enrol`", field="--enrolment"
-        ) from exc
-    if enrolled != expected_peer:
-        raise ConfigurationError(
-            f"{file!r} is the enrolment of peer {enrolled.hex()[:16]}; this peer is {expected_peer.hex()[:16]}",
-            field="--enrolment",
-        )
-    return enrolment, signer

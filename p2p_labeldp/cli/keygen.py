@@ -8,7 +8,8 @@ from typing import Annotated
 
 import typer
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import SECRET_BYTES as SECRET_BYTES
+from p2p_labeldp.network.options import keys_of as keys_of
 
 HELP = """Create a secret key in a new file.
 
@@ -21,8 +22,6 @@ Example:
 \b
     p2p-labeldp keygen alice.key
 """
-
-SECRET_BYTES = 32
 
 
 def command(
@@ -41,23 +40,3 @@ def command(
     new_file.warn_about_secrets(file)
     peer_id = keys_of(file)[1]
     typer.echo(json.dumps({"id": peer_id, "file": file}) if as_json else peer_id)
-
-
-def keys_of(file: str) -> tuple[bytes, str]:
-    """Returns the secret in a key file, and the id (hex) that derives from it.
-
-    Raises:
-        ConfigurationError: The file cannot be read or is not a key file.
-    """
-    from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.randomness import Secret
-
-    try:
-        secret = bytes.fromhex(Path(file).read_text(encoding="ascii").strip())
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="--key") from exc
-    except ValueError:
-        secret = b""
-    if len(secret) != SECRET_BYTES:
-        raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
-    return secret, Keys(Secret(secret).identity()).peer_id.hex()

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.options import data_source, round_source
 from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.cli.options.policy import (
     Colluders,
@@ -48,12 +49,14 @@ Example:
 CREATE_HELP = """Sign the manifest of one round.
 
 This also writes FILE.round-key, the secret that decrypts the round's reports. Only its owner can read it, and `learner
---manifest FILE` deletes it when the round begins. The round's deadlines are counted from now on.
+--manifest FILE` deletes it when the round begins. The round's deadlines are counted from now on. A TABLE has public
+features and no labels; give `learner` the same table and options.
 
-Example:
+Examples:
 
 \b
     p2p-labeldp manifest create by-hand --key learner.key --out round.manifest
+    p2p-labeldp manifest create features.csv --classes no,yes --epsilon 1 --key learner.key --out table.manifest
 """
 
 SHOW_HELP = """Verify and print a manifest.
@@ -86,21 +89,34 @@ File = Annotated[str, typer.Argument(metavar="FILE", help="The signed manifest."
 
 @app.command("create", help=CREATE_HELP)
 def create(
-    configuration: Annotated[str, typer.Argument(metavar="NAME|PATH", help="Configuration of the round.")],
+    configuration: Annotated[
+        str, typer.Argument(metavar="NAME|PATH|TABLE", help="Configuration, or table of features.")
+    ],
     key: Annotated[str, typer.Option(metavar="FILE", help="The learner's key file, made by keygen.")],
     out: Annotated[str, typer.Option(metavar="FILE", help="New file for the manifest.")],
     overrides: Overrides = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the round's id as a JSON object.")] = False,
+    classes: round_source.Classes = None,
+    epsilon: data_source.Epsilon = None,
+    clusters: data_source.Clusters = None,
+    leave_out: data_source.LeaveOut = None,
+    keep: data_source.Keep = None,
+    read: data_source.Read = None,
+    sheet: data_source.Sheet = None,
+    separator: data_source.Separator = None,
+    decimal: data_source.Decimal = None,
+    encoding: data_source.Encoding = None,
 ) -> None:
     """Runs ``p2p-labeldp manifest create``, which ``CREATE_HELP`` describes."""
-    from p2p_labeldp import config
-
-    chosen = config.load(configuration, overrides or [])
+    options = {"classes": classes, "epsilon": epsilon, "clusters": clusters, "leave_out": leave_out, "keep": keep}
+    options |= {"read": read, "sheet": sheet, "separator": separator, "decimal": decimal, "encoding": encoding}
+    chosen = round_source.chosen(configuration, overrides, options, lambda line: typer.echo(printable(line), err=True))
 
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment import config_checks
+    from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.protocol import manifest as manifests
 
     keys = keys_in(key)
@@ -108,8 +124,11 @@ def create(
     for name in (out, secret_file):
         if Path(name).exists():
             raise ConfigurationError(f"{name!r} exists already; choose a new file", field="--out")
-    config_checks.deployable(chosen)
-    prepared = experiment.prepare(chosen, engine="processes", seed=None)
+    if isinstance(chosen, PublicRound):
+        prepared = chosen.prepared()
+    else:
+        prepared = experiment.prepare(chosen, engine="processes", seed=None)
+    config_checks.deployable(prepared.config)
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)
     manifest = parameters.manifest(round_key=Keys(secret).sealing_public, opened=time.time())

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -23,6 +24,7 @@ from p2p_labeldp.cli.options.policy import (
 from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.labels import Example, LabelSpace
@@ -127,20 +129,12 @@ def command(
     ] = False,
 ) -> int:
     """Runs ``p2p-labeldp peer``, which ``HELP`` describes."""
-    import time
-    from dataclasses import replace
-
-    from p2p_labeldp.cli.enrol import read_enrolment
-    from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.cli.output import peer_ending
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
-    from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.errors import check_number
-    from p2p_labeldp.network import store
-    from p2p_labeldp.network.peer_setup import PeerSetup
+    from p2p_labeldp.network import deployed_peers
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
-    from p2p_labeldp.randomness import Secret
 
     if label_budget is not None:
         check_number(label_budget, "--label-budget", above=0)
@@ -154,48 +148,28 @@ def command(
         minimum_size=minimum_size,
         enrolment_key=enrolment_key,
     )
-    host, port = parse_place(listen, field="--listen")
     place = None if operator is None else parse_place(operator, field="--operator")
     tls = tls_of(tls_certificate, tls_key, tls_authority)
-    randomness = Secret(keys_of(key)[0])
-    keys = Keys(randomness.identity())
-    signed_enrolment = b""
-    if enrolment is not None:
-        signed_enrolment, signer = read_enrolment(enrolment, expected_peer=keys.peer_id)
-        policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
-    expected = address_of(learner, "--learner")
-    contacts = tuple(address_of(text, "--contact") for text in contact or [])
-    state_store = store.open_beside(
-        Path(key),
-        peer_id=keys.peer_id.hex(),
-        state=None if state is None else Path(state),
+    secret, peer_id = keys_of(key)
+    opened = deployed_peers.opened(
+        own_example,
+        label_space,
+        secret=secret,
+        key=Path(key),
+        place=parse_place(listen, field="--listen"),
+        learner=address_of(learner, "--learner"),
+        contacts=[address_of(text, "--contact") for text in contact or []],
+        policy=policy,
+        bind=bind_of(bind),
+        enrolment=enrolment,
+        state=state,
         new_state=new_state,
         another_roster=another_roster,
         label_budget=label_budget,
     )
-    party = PeerSetup(
-        keys=keys,
-        coins=randomness,
-        example=own_example,
-        label_space=label_space,
-        host=host,
-        port=port,
-        learner=expected,
-        contacts=contacts,
-        sequence=time.time_ns() // 1_000_000,  # only has to grow with every start
-        policy=policy,
-        store=state_store,
-        enrolment=signed_enrolment,
-        bind=bind_of(bind),
-    )
-    lines = JsonLines()
+    lines, on_event = JsonLines(), None
     if log_json:
         lines.attach()
-    elif not quiet:
-        typer.echo(f"this peer is {keys.peer_id.hex()}@{listen}", err=True)
-    warn_without_limit(policy, budget=label_budget, log_json=log_json)
-    on_event = None
-    if log_json:
         on_event = Announcer(lines.say, lines.hear)
     elif not quiet:
         on_event = Announcer(lambda line: typer.echo(f"{'':10}{line}", err=True), _say)
@@ -205,12 +179,12 @@ def command(
         ends.append(ended)
         tell_outcome(ended, as_json=as_json)
 
-    try:
-        with Stopping() as stopping:
-            take_part([party], tell=on_event, ended=outcome, stopping=stopping, operator=place, tls=tls)
-        spent = bool(state_store.ledger().rounds(label_id))
-    finally:
-        state_store.close()
+    with opened as party, Stopping() as stopping:
+        if not (quiet or log_json):
+            typer.echo(f"this peer is {peer_id}@{listen}", err=True)
+        warn_without_limit(policy, budget=label_budget, log_json=log_json)
+        take_part([party], tell=on_event, ended=outcome, stopping=stopping, operator=place, tls=tls)
+        spent = party.spent
     status, line = peer_ending.of(ends[0] if ends else None, spent=spent, stopped=stopping.asked)
     if status and not (quiet or log_json):
         typer.echo(line, err=True)
@@ -225,38 +199,16 @@ def take_part(
     stopping: Stopping,
     operator: tuple[str, int] | None,
     tls: Tls | None,
+    resumable: bool = False,
 ) -> None:
-    """Runs peers in this process until each one has an outcome.
+    """Runs ``deployed_peers.run_to_outcomes`` in an event loop of its own, until a signal at the latest.
 
-    Args:
-        parties: Keys, example and settings of each peer.
-        tell: Called with every event, unless it is None.
-        ended: Called once for each peer, with its outcome.
-        stopping: Ends the peers early, after a signal.
-        operator: Address at which health checks and metrics are served, if any.
-        tls: Certificates for TLS, if any.
+    After a signal the peers abstain. If ``resumable``, they keep their rounds in their state files instead.
     """
-    from p2p_labeldp.events import Ended, Outcome, Reason
-    from p2p_labeldp.network import event_loop
-    from p2p_labeldp.network.monitoring import operating
-    from p2p_labeldp.network.peers import run_peers
+    from p2p_labeldp.network import deployed_peers, event_loop
 
-    missing = {party.name for party in parties}
-
-    def sink(event: Event) -> None:
-        if tell is not None:
-            tell(event)
-        if isinstance(event, Ended) and event.peer in missing:
-            missing.remove(event.peer)
-            ended(event)
-
-    async def run() -> None:
-        async with operating(operator, sink) as (watcher, heard):
-            await run_peers(parties, heard, stopped=stopping.event(), watcher=watcher, tls=tls)
-
-    event_loop.run(run())
-    for name in sorted(missing, key=str):
-        ended(Ended(peer=name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY))
+    work = partial(deployed_peers.run_to_outcomes, parties, tell=tell, ended=ended, operator=operator, tls=tls)
+    event_loop.run(stopping.around(work, cancel=resumable))
 
 
 def tell_outcome(outcome: Ended, *, as_json: bool) -> None:

@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
-import sys
+from contextlib import AbstractContextManager, ExitStack
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.policy import policy_of, warn_without_limit
 from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
 from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import SECRET_BYTES, address_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.shard import Member, Shard
+    from p2p_labeldp.events import Ended
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.protocol.peer.policy import Policy
 
@@ -24,6 +28,8 @@ FILE is a JSON file written by `deploy`. It has learner (ID@HOST:PORT), classes,
 and peers, each with key, port, example and contacts. It contains secrets, so only its owner should be able to read it.
 Each peer has its own state file in --state. Without a limit on epsilon the learner chooses how much is revealed, and
 this command warns.
+
+With --exit-status, the status is 0 when every peer has an outcome. After SIGTERM the same command continues.
 
 All peers share one process. Anyone who can read its memory can read all their labels.
 
@@ -46,16 +52,16 @@ def command(
     tls_authority: TlsAuthority = None,
     log_json: LogJson = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress; warnings stay.")] = False,
+    exit_status: statuses.ExitStatus = False,
 ) -> None:
     """Runs ``p2p-labeldp shard``, which ``HELP`` describes."""
-    from functools import partial
-
     from msgspec.structs import asdict
 
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.peer import take_part, tell_outcome
     from p2p_labeldp.deployment.shard import read
     from p2p_labeldp.engines.processes.parent_death import raise_descriptor_limit
+    from p2p_labeldp.events import Outcome
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
 
@@ -64,41 +70,40 @@ def command(
     place = None if operator is None else parse_place(operator, field="--operator")
     tls = tls_of(tls_certificate, tls_key, tls_authority)
     raise_descriptor_limit()
-    parties: list[PeerSetup] = []
-    try:
-        for member in shard.peers:
-            parties.append(_party(shard, member, Path(state), policy=policy, bind=bind_of(bind)))
-        lines, on_event = JsonLines(), None
-        if log_json:
-            lines.attach()
-            on_event = Announcer(lines.say, lines.hear)
-        elif not quiet:
-            print(f"{len(parties)} peers at {shard.host}", file=sys.stderr, flush=True)
-            on_event = Announcer(partial(typer.echo, err=True), None)
+    lines, on_event = JsonLines(), None
+    say = lines.say if log_json else (lambda _line: None) if quiet else partial(typer.echo, err=True)
+    if log_json:
+        lines.attach()
+    if log_json or not quiet:
+        on_event = Announcer(say, lines.hear if log_json else None)
+    with statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
+        setups = [_party(shard, member, Path(state), policy=policy, bind=bind_of(bind)) for member in shard.peers]
+        waiting = {party.name: party for party in map(stack.enter_context, setups)}
+        if not log_json:
+            say(f"{len(waiting)} peers at {shard.host}")
         warn_without_limit(policy, option="limits.max_epsilon in FILE (--max-epsilon of `peer`)", log_json=log_json)
-        with Stopping() as stopping:
+
+        def ended(outcome: Ended) -> None:
+            del waiting[outcome.peer]
+            tell_outcome(outcome, as_json=as_json)
+
+        for last in [party.last_outcome() for party in waiting.values() if exit_status]:
+            if last is not None and last.outcome is Outcome.REPORTED:  # its learner may be gone by now
+                ended(last)
+        if parties := list(waiting.values()):
             take_part(
-                parties,
-                tell=on_event,
-                ended=partial(tell_outcome, as_json=as_json),
-                stopping=stopping,
-                operator=place,
-                tls=tls,
+                parties, tell=on_event, ended=ended, stopping=stopping, operator=place, tls=tls, resumable=exit_status
             )
-    finally:
-        for party in parties:
-            if party.store is not None:
-                party.store.close()
+    if exit_status and waiting:
+        statuses.end_stopped(say)
 
 
-def _party(shard: Shard, member: Member, state: Path, *, policy: Policy, bind: str | None) -> PeerSetup:
-    import time
-
-    from p2p_labeldp.cli.options.peer_address import address_of
+def _party(
+    shard: Shard, member: Member, state: Path, *, policy: Policy, bind: str | None
+) -> AbstractContextManager[PeerSetup]:
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.data.labels import Example, LabelSpace
-    from p2p_labeldp.network import store
-    from p2p_labeldp.network.peer_setup import PeerSetup
+    from p2p_labeldp.network import deployed_peers
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret
 
@@ -108,37 +113,26 @@ def _party(shard: Shard, member: Member, state: Path, *, policy: Policy, bind: s
             f"the label of a peer is not a class of this round; it must be one of {', '.join(label_space.classes)}",
             field="FILE",
         )
-    host, port = parse_place(f"{shard.host}:{member.port}", field="FILE")
-    randomness = Secret(_secret(member.key))
-    keys = Keys(randomness.identity())
-    name = keys.peer_id.hex()
+    place, secret = parse_place(f"{shard.host}:{member.port}", field="FILE"), _secret(member.key)
     try:
         state.mkdir(parents=True, exist_ok=True)
     except OSError as exc:
         raise ConfigurationError(f"{str(state)!r} can't be written to: {exc.strerror}", field="--state") from exc
-    return PeerSetup(
-        keys=keys,
-        coins=randomness,
-        example=Example(
-            features=tuple(member.example.features),
-            label=label_space.classes.index(member.example.label),
-            label_id=member.label_id,
-        ),
-        label_space=label_space,
-        host=host,
-        port=port,
+    label = label_space.classes.index(member.example.label)
+    return deployed_peers.opened(
+        Example(features=tuple(member.example.features), label=label, label_id=member.label_id),
+        label_space,
+        secret=secret,
+        key=state / Keys(Secret(secret).identity()).peer_id.hex(),
+        place=place,
         learner=address_of(shard.learner, "FILE"),
-        contacts=tuple(address_of(text, "FILE") for text in member.contacts),
-        sequence=time.time_ns() // 1_000_000,  # only has to grow with every start
+        contacts=[address_of(text, "FILE") for text in member.contacts],
         policy=policy,
-        store=store.open_beside(state / name, peer_id=name),
         bind=bind,
     )
 
 
 def _secret(text: str) -> bytes:
-    from p2p_labeldp.cli.keygen import SECRET_BYTES
-
     try:
         secret = bytes.fromhex(text)
     except ValueError:

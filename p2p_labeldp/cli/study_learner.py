@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import ssl
+from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 
-from p2p_labeldp.cli.options.study import Lines
+from p2p_labeldp.cli.options.study import Lines, keys_in, listener
+from p2p_labeldp.cli.options.tls import bind_of
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import keep
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
@@ -15,9 +19,32 @@ from p2p_labeldp.results import run_directory
 from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.sites import guarantee, result
 from p2p_labeldp.sites.endings import Ending, Exit, counted, first_of
-from p2p_labeldp.sites.invitation import Invitation
+from p2p_labeldp.sites.invitation import Invitation, read
 from p2p_labeldp.sites.learner import Learner
 from p2p_labeldp.sites.learner_round import LearnerRound
+
+
+def start(
+    file: str,
+    key: str | None,
+    open_store: Callable[[str], Store],
+    *,
+    at: tuple[str | None, str | None, str | None, str | None],
+    out: str | None,
+    lines: Lines,
+) -> int:
+    """Runs the study of an invitation file, and returns the exit status.
+
+    ``at`` has the options ``--listen``, ``--bind``, ``--tls-certificate`` and ``--tls-key``.
+    """
+    if key is None or out is None:
+        raise ConfigurationError("missing; a study needs --key FILE and --out DIR", field="--out" if key else "--key")
+    invited, (listen, bind, certificate, tls_key) = read(file), at
+    keys = keys_in(key, role="learner", ids=[invited.learner])
+    host, port, tls = listener(invited.study.learner, listen, certificate, tls_key)
+    with closing(open_store(key)) as store:
+        place = bind_of(bind) or host, port, tls
+        return lines.end(run(invited, keys=keys, store=store, at=place, out=out, lines=lines))
 
 
 def run(

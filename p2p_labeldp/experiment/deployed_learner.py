@@ -2,50 +2,83 @@
 
 from __future__ import annotations
 
+import asyncio
+import logging
+import tempfile
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Event, Outcome, SumEnded, Traffic
-from p2p_labeldp.experiment import config_checks, preparation, run_round, training
+from p2p_labeldp.experiment import config_checks, preparation, public_round, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
+from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.experiment.run_round import Progress, Silence
-from p2p_labeldp.experiment.running import Run, versions
+from p2p_labeldp.experiment.running import Run, keep, versions
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.round_outcome import Collected
+from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import Basis, Engine
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import LearnerSetup
 
+_log = logging.getLogger(__name__)
+
+_RETRY_SECONDS = 1.0  # between attempts to save a result
+
 
 def learn(
     config: Config, setup: LearnerSetup, *, say: Callable[[str], None], stopping: Stopping, progress: Progress | None
 ) -> Run:
+    """Runs ``lead`` for a configuration, in an event loop of its own, until the round's end or a signal."""
+    work = partial(lead, prepared_for(config, setup, say), setup, say=say, progress=progress)
+    done = event_loop.run(stopping.around(work))
+    assert done is not None
+    return done
+
+
+async def lead(
+    prepared: Prepared,
+    setup: LearnerSetup,
+    stopped: asyncio.Event,
+    *,
+    say: Callable[[str], None],
+    progress: Progress | None = None,
+    out: RunDirectory | None = None,
+) -> Run:
     """Opens one round as the learner of a deployment, waits for its end, and trains on what was reported.
 
+    If it is cancelled, the round stays in the state file, as after a crash.
+
     Args:
-        config: Parameters of the round. The clustering is fitted to the public features of its data set, whose labels
-            are used only to evaluate the model.
+        prepared: Parameters of the round.
         setup: The learner's keys, address and state file. If it has a ``sink``, events go there instead of to ``say``.
-            After saving the result, the caller must erase the round from the state file.
+            Afterwards the caller must erase the round from the state file.
+        stopped: Ends the round early when it is set.
         say: Receives lines of progress.
-        stopping: Ends the round early.
         progress: Is notified of each stage and event. The number of peers is unknown and given as 0.
+        out: Directory for the result.
 
     Raises:
         ConfigurationError: The configuration or the state file does not allow a round; none was opened.
+        OSError: The state file or ``out`` can't be written.
     """
     from p2p_labeldp.network import learner
 
-    began, progress = time.monotonic(), progress or Silence()
-    prepared = _prepared(config, learner.signed_clustering(setup), say)
+    began, progress, config = time.monotonic() - prepared.seconds, progress or Silence(), prepared.config
     terms = prepared.deployed_terms
     keys, proposal = setup.keys, setup.proposal
     opened_at: float | None = None
@@ -73,13 +106,62 @@ def learn(
         say(f"classes: {','.join(terms.classes)}")
         if terms.quorum and terms.enrolment_key is None:
             say(f"joining can end with {terms.quorum} peers, and anyone can be one of them; enrolments prevent that")
+        if setup.announce is not None:
+            setup.announce(address)
+
+    async def parameters() -> RoundParameters:
+        return terms
 
     progress.playing(
         peers=0, clusters=len(prepared.sizes), engine="processes", pace=replace(prepared.pace, clock="real")
     )
-    listening = replace(setup, sink=on_event, announce=announce, retold=events.append)
-    collected = event_loop.run(learner.run_until_signal(terms, listening, stopping))
+    linger = learner.LINGER_SECONDS if setup.linger is None else setup.linger
+    listening = replace(setup, sink=on_event, announce=announce, retold=events.append, linger=linger)
+    collected = await learner.run_learner(parameters, listening, stopped)
     progress.learning()
+    done = await asyncio.to_thread(_trained, prepared, collected, events, keys, began)
+    if out is not None and setup.store is not None:
+        await asyncio.to_thread(keep, done, out)
+    elif out is not None:
+        await _keep_at_last(done, out, stopped)
+    return done
+
+
+async def _keep_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) -> None:
+    """Saves a result whose reports are in no state file. It tries until it succeeds, since peers have their receipts.
+
+    Raises:
+        OSError: The learner was stopped, and the result is in the temporary directory. The message names the place.
+    """
+    warned = False
+    while True:
+        try:
+            return await asyncio.to_thread(keep, done, out)
+        except OSError as exc:
+            problem = f"{str(out.path)!r} can't be written: {exc.strerror or exc}"
+        if stopped.is_set() and (place := await asyncio.to_thread(_kept_elsewhere, done)) is not None:
+            raise OSError(f"{problem}; the result is saved in {place!r} instead")
+        if not warned:
+            warned = True
+            _log.warning(
+                "%s. The reports are only in memory, and the learner tries again until there is room. If it is stopped"
+                " (SIGTERM), it saves them in the temporary directory",
+                problem,
+            )
+        await asyncio.sleep(_RETRY_SECONDS)
+
+
+def _kept_elsewhere(done: Run) -> str | None:
+    """Saves a result in a new temporary directory, and returns its path; None if that fails too."""
+    with suppress(OSError), tempfile.TemporaryDirectory(prefix="p2p-labeldp-") as scratch:
+        keep(done, RunDirectory(Path(scratch)))
+        return str(Path(scratch).rename(f"{scratch}-result"))
+    return None
+
+
+def _trained(prepared: Prepared, collected: Collected, events: list[Event], keys: Keys, began: float) -> Run:
+    """Trains on the reports, and returns the model with the round's guarantees."""
+    config = prepared.config
     noisy = run_round.noisy_of(prepared, collected)
     members = sum(roster.size for roster in collected.rosters)
     counts = {Outcome.REPORTED.value: len(noisy.labels), Outcome.UNREACHABLE.value: members - len(noisy.labels)}
@@ -106,12 +188,28 @@ def learn(
         evidence=collected.evidence,
         keys=keys,
     )
-    # A restarted learner can publish the events of its rosters twice.
-    return Run(result=result, facts=list(dict.fromkeys(events)), noisy=noisy, config=config, basis=basis)
+    return Run(
+        result=result,
+        facts=list(dict.fromkeys(events)),  # a restarted learner can publish the events of its rosters twice
+        noisy=noisy,
+        config=config,
+        basis=basis,
+        model=model,
+        reading=public_round.reading_of(prepared),
+        mechanism=prepared.mechanism,
+    )
 
 
-def _prepared(config: Config, signed: dict[str, Any] | None, say: Callable[[str], None]) -> preparation.Prepared:
-    """Prepares the round. If version 0.1.0 has signed its clusters, the table keeps the split of that version."""
+def prepared_for(config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None]) -> Prepared:
+    """Prepares the round. The labels of a configuration's data are used only to evaluate the model.
+
+    If version 0.1.0 has signed its clusters, the table keeps the split of that version.
+    """
+    from p2p_labeldp.network import learner
+
+    if isinstance(config, PublicRound):
+        return config.prepared()
+    signed = learner.signed_clustering(setup)
     prepared = preparation.prepare(config, engine="processes", seed=None)
     if config.data.csv is None or signed in (None, prepared.study.terms.clustering):
         return prepared

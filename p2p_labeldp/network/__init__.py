@@ -2,6 +2,7 @@
 
 host.py                  connects one state machine to the network, the clock and the disk
 peers.py, learner.py     run the peers of a process, or a learner
+deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 http/                    sends messages as signed HTTP requests
 store.py                 state files
 tls.py, monitoring.py    optional TLS, health checks and metrics

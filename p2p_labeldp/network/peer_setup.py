@@ -32,7 +32,7 @@ class PeerSetup:
         example: Its features and label.
         label_space: The classes that the round must have.
         host: Host at which other peers reach it.
-        port: Port at which it listens and is reached.
+        port: Port at which it listens and is reached; 0 for any free port.
         bind: Address to listen on. By default this is ``host``.
         learner: The learner whose rounds it joins.
         contacts: Addresses of the peers that it asks first to find its cluster.
@@ -64,6 +64,16 @@ class PeerSetup:
     def name(self) -> Name:
         """The peer's name in events: its index in a local run, otherwise its id."""
         return self.ordinal if self.study else self.keys.peer_id.hex()
+
+    @property
+    def spent(self) -> bool:
+        """Whether the state file records a release of the label."""
+        return self.store is not None and bool(self.store.ledger().rounds(self.example.label_id))
+
+    def last_outcome(self) -> Ended | None:
+        """Returns the outcome of the last round in the state file; None if there is none, or if it is unfinished."""
+        past = None if self.store is None else restart.read(self.store.facts())
+        return None if past is None or past.unfinished else past.outcome
 
     def left_behind(self, now: float) -> list[Event]:
         """Returns the events to persist for a round in which this peer crashed. Empty unless that round is over.

@@ -4,6 +4,8 @@ After the first signal, a peer or learner finishes its current step or abstains,
 status 0. Another SIGTERM has no effect, because results are being written. SIGINT after the first signal interrupts the
 command at once. On Windows, Ctrl-C is SIGINT and Ctrl-Break counts as SIGTERM.
 
+A party that is cancelled instead leaves its round in its state file, and can resume it.
+
 The handlers are those of ``signal``, because asyncio has none on Windows.
 """
 
@@ -11,8 +13,11 @@ from __future__ import annotations
 
 import asyncio
 import signal
+from collections.abc import Awaitable, Callable
 from types import FrameType, TracebackType
-from typing import Any
+from typing import Any, TypeVar
+
+T = TypeVar("T")
 
 _SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGINT", "SIGBREAK") if hasattr(signal, name)]
 
@@ -43,9 +48,29 @@ class Stopping:
             self._event.set()
         return self._event
 
+    async def around(self, work: Callable[[asyncio.Event], Awaitable[T]], *, cancel: bool = False) -> T | None:
+        """Returns the result of ``work(stopped)``. A signal sets ``stopped``, or cancels the work and gives None."""
+        return await (first_of(work(asyncio.Event()), self.event().wait()) if cancel else work(self.event()))
+
     def _handle(self, number: int, _frame: FrameType | None) -> None:
         if self.asked and number == signal.SIGINT:
             raise KeyboardInterrupt
         self.asked = True
         if self._loop is not None and self._event is not None and not self._loop.is_closed():
             self._loop.call_soon_threadsafe(self._event.set)  # also wakes the loop
+
+
+async def first_of(work: Awaitable[T], *others: Awaitable[object]) -> T | None:
+    """Returns the result of ``work``, or None if an awaitable in ``others`` ends first. If the first awaitable to end
+    fails, its exception is raised. The unfinished awaitables are cancelled."""
+    main = asyncio.ensure_future(work)
+    tasks = [main, *map(asyncio.ensure_future, others)]
+    try:
+        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        for task in done:
+            task.result()
+        return main.result() if main in done else None
+    finally:
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)

@@ -35,7 +35,7 @@ from typing import TypeVar
 import msgspec
 
 from p2p_labeldp import durable_files
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, InUse
 from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
@@ -131,9 +131,9 @@ class Store:
             self.state_id = self._open(peer_id)
         except sqlite3.Error as exc:
             self._db.close()
-            busy = "locked" in str(exc)
-            what = "is in use by another instance of this peer" if busy else f"is not a state file: {exc}"
-            raise ConfigurationError(f"{str(path)!r} {what}", field="--state") from exc
+            if "locked" in str(exc):
+                raise InUse(f"{str(path)!r} is in use by another instance of this peer", field="--state") from exc
+            raise ConfigurationError(f"{str(path)!r} is not a state file: {exc}", field="--state") from exc
         except ConfigurationError:
             self._db.close()
             raise

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from enum import IntEnum
 from typing import TypeAlias, TypeVar
 
 import msgspec
+
+from p2p_labeldp.network.stop_signals import first_of as first_of
 
 T = TypeVar("T")
 Say: TypeAlias = Callable[[str], None]
@@ -35,22 +36,6 @@ class Ending(msgspec.Struct, frozen=True):
 def counted(number: int, thing: str) -> str:
     """Returns a number with its noun in singular or plural, such as ``1 row`` or ``2 rows``."""
     return f"{number} {thing}{'' if number == 1 else 's'}"
-
-
-async def first_of(work: Awaitable[T], *others: Awaitable[object]) -> T | None:
-    """Returns the result of ``work``, or None if an awaitable in ``others`` ends first. If the first awaitable to end
-    fails, its exception is raised. The unfinished awaitables are cancelled."""
-    main = asyncio.ensure_future(work)
-    tasks = [main, *map(asyncio.ensure_future, others)]
-    try:
-        done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-        for task in done:
-            task.result()
-        return main.result() if main in done else None
-    finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
 
 
 class Changes:

@@ -1,8 +1,11 @@
 """``shard`` runs several peers of one round in one process, from a file with secrets."""
 
+import asyncio
 import json
 import re
+import signal
 import subprocess
+from contextlib import closing
 
 import pytest
 import unhurried
@@ -10,6 +13,8 @@ from free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
+from p2p_labeldp.network import peers
+from p2p_labeldp.network.store import Store
 
 KEY = "5e" * 32
 
@@ -33,7 +38,7 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
         keys.append((tmp_path / f"{i}.key").read_text().strip())
     capsys.readouterr()
     ids = [keys_of(str(tmp_path / f"{i}.key"))[1] for i in range(3)]
-    peers = [
+    members = [
         {
             "key": keys[i],
             "port": ports[i],
@@ -44,7 +49,7 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
     ]
     address = f"{keys_of(key)[1]}@127.0.0.1:{at}"
     file = tmp_path / "shard.json"
-    file.write_text(json.dumps(shard_of(learner=address) | {"peers": peers}))
+    file.write_text(json.dumps(shard_of(learner=address) | {"peers": members}))
     serving = ("learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--bind", "0.0.0.0", "--key", key)
     commands = (
         [*serving, "--json", *unhurried.SETTINGS],
@@ -90,3 +95,22 @@ def test_invalid_file_is_refused_in_one_line_without_its_secrets(tmp_path, capsy
     assert complaint in err
     assert err.count("\n") == 1
     assert not re.search("5e5e|healthy", err)
+
+
+def test_exit_status_tells_a_locked_state_file_and_a_signal_from_an_outcome(tmp_path, monkeypatch, capsys):
+    (tmp_path / "shard.json").write_text(json.dumps(shard_of(peer={"port": free_ports(1)[0]})))
+    command = ["shard", str(tmp_path / "shard.json"), "--state", str(tmp_path), "--quiet"]
+
+    async def terminated(*_, **__):
+        signal.raise_signal(signal.SIGTERM)
+        await asyncio.Event().wait()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(peers, "fetch_manifest", terminated)
+        assert (main([*command, "--exit-status"]), capsys.readouterr().out) == (143, "")
+        assert (main(command), capsys.readouterr().out) == (0, "abstained (not_ready)\n")
+    monkeypatch.setattr(peers, "PATIENCE_SECONDS", 0.0)
+    assert (main([*command, "--exit-status"]), capsys.readouterr().out) == (0, "unreachable\n")
+    (file,) = tmp_path.glob("*.state")
+    with closing(Store(file, peer_id=file.stem)):
+        assert (main([*command, "--exit-status"]), main(command)) == (1, 2)

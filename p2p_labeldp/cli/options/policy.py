@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
-from p2p_labeldp.errors import renaming_field
+from p2p_labeldp.network.options import policy_of as policy_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.protocol.peer.policy import Policy
@@ -54,42 +54,6 @@ EnrolmentKey: TypeAlias = Annotated[
 ]
 
 _LARGEST_LIMIT = 10.0  # at a larger epsilon, randomized response flips fewer than 1 in 22,000 labels
-_FLAGS = {
-    "epsilon": "--max-epsilon",
-    "local_epsilon": "--max-local-epsilon",
-    "colluders": "--colluders",
-    "colluder_epsilon": "--max-colluder-epsilon",
-    "minimum_size": "--minimum-size",
-}
-
-
-def policy_of(
-    *,
-    max_epsilon: float | None,
-    max_local_epsilon: float | None,
-    colluders: int | None,
-    max_colluder_epsilon: float | None,
-    minimum_size: int,
-    enrolment_key: str | None = None,
-) -> Policy:
-    """Builds a peer's policy from its command-line options: the limits that a round must meet for it to take part.
-
-    Raises:
-        ConfigurationError: A limit is impossible. The message names its option.
-    """
-    from p2p_labeldp.cli.options.peer_address import peer_id
-    from p2p_labeldp.protocol.peer.policy import Policy
-
-    pinned = None if enrolment_key is None else peer_id(enrolment_key, field="--enrolment-key")
-    with renaming_field(_FLAGS):
-        return Policy(
-            epsilon=max_epsilon,
-            local_epsilon=max_local_epsilon,
-            colluders=colluders,
-            colluder_epsilon=max_colluder_epsilon,
-            minimum_size=minimum_size,
-            enrolment_key=pinned,
-        )
 
 
 def warn_without_limit(

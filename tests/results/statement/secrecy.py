@@ -8,6 +8,7 @@ from p2p_labeldp.results.statement.evidence_checks import from_file
 
 OF_THE_LEARNER = (Opened, Exchanged, Signed, Listed, Accepted, Rejected, Traffic)
 NAMELESS = ("config.json", "guarantee.json", "noisy.csv", "report.html", "result.json")
+MODEL = ("columns.json", "model.npz")
 
 
 def told(directory, ids, classes):
@@ -20,7 +21,9 @@ def told(directory, ids, classes):
     """
     found = []
     files = {path.name: path.read_bytes() for path in directory.iterdir()}
-    assert set(files) == {*NAMELESS, "evidence.json", "facts.jsonl"}
+    assert set(files) - set(MODEL) == {*NAMELESS, "evidence.json", "facts.jsonl"}
+    if "columns.json" in files:  # it lists all classes, which are public
+        files["columns.json"] = json.dumps(json.loads(files["columns.json"]) | {"classes": []}).encode()
     for line in files["facts.jsonl"].splitlines():
         fact = events.decode(line)
         named = [one for one in ids if one[:SHORT_ID].encode() in line]
@@ -28,7 +31,7 @@ def told(directory, ids, classes):
             found.append(f"facts.jsonl: {type(fact).__name__}")
         if isinstance(fact, Exchanged) and fact.peer != "learner":
             found.append("facts.jsonl: an exchange of peers")
-    for name in NAMELESS:
+    for name in set(files) & {*NAMELESS, *MODEL}:
         found += [f"{name}: a peer" for one in ids if one[:SHORT_ID].encode() in files[name]]
     evidence = from_file(files["evidence.json"])
     everybody = {bytes.fromhex(one) for one in ids}

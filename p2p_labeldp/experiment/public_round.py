@@ -1,0 +1,194 @@
+"""All that a learner needs to open a round, without any label: settings, classes, columns and clusters.
+
+A learner fits it to a table of public features, or reads it from a file that the owner of a labelled table wrote.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Annotated, Any, Literal
+
+import msgspec
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp import config as configs
+from p2p_labeldp.config import Config
+from p2p_labeldp.data import clustering, user_tables
+from p2p_labeldp.data.datasets import Split
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables import TableReading, feature_columns
+from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.experiment import preparation, suggested_clusters
+from p2p_labeldp.experiment.preparation import Prepared
+
+SUFFIX = ".public.json"
+_LEAST_SECONDS = {"join": 60.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
+"""Shortest default of each phase. The defaults of a local run leave no time to start peers, or for a slow network."""
+_MARGIN = 1.5  # on the minimum size of a cluster if the rows are only a sample, because its number of peers varies
+_MOST_ROWS = 10**7  # of a cluster in a file; bounds the memory that the file can ask for
+
+
+class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The public side of a round. It has no row of a table.
+
+    Args:
+        config: The settings. Its section ``data`` only names the source.
+        reading: The classes, and how columns become features.
+        clustering: The fitted clusters, as a manifest has them.
+        sizes: Number of rows in each cluster. The default lengths of the phases follow from them.
+        version: Format version of the file.
+    """
+
+    config: Config
+    reading: TableReading
+    clustering: dict[str, Any]
+    sizes: list[Annotated[int, msgspec.Meta(ge=0, le=_MOST_ROWS)]]
+    version: Literal[1] = 1
+
+    def to_json(self) -> str:
+        """Returns the content of the file that ``read`` reads. Its name must end in ``SUFFIX``."""
+        return msgspec.json.encode(self).decode() + "\n"
+
+    def prepared(self) -> Prepared:
+        """Prepares the round for its learner. The split of the result has no rows.
+
+        Raises:
+            ConfigurationError: A setting is not allowed.
+        """
+        fitted, names = clustering.Clustering.from_payload(self.clustering), self.reading.features
+        if (fitted.count, fitted.dimension) != (len(self.sizes), len(names)):
+            raise ConfigurationError("does not fit the columns and sizes; write the file again", field="clustering")
+        rows, labels = np.empty((0, len(names))), np.empty(0, dtype=np.uint8)
+        split = Split(
+            train_features=rows,
+            train_labels=labels,
+            test_features=rows,
+            test_labels=labels,
+            label_space=self.reading.label_space,
+            name=user_tables.NAME,
+            feature_names=names,
+        )
+        known = clustering.Clustered(clustering=fitted, clusters=np.repeat(np.arange(fitted.count), self.sizes))
+        local = preparation.prepare(self.config, engine="processes", seed=None, split=split, clustered=known)
+        unset = [phase for phase in _LEAST_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
+        longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _LEAST_SECONDS[phase]) for phase in unset}
+        pace = replace(local.pace, **longer)
+        terms = msgspec.structs.replace(local.study.terms, deadlines=pace.deadlines())
+        return replace(local, pace=pace, study=replace(local.study, terms=terms), reading=self.reading)
+
+
+def of(prepared: Prepared) -> PublicRound:
+    """Returns the public side of a round on labelled data, for a learner that must not have these data."""
+    # The default period depends on the number of cores, and a learner can resume its round on another computer.
+    network = msgspec.structs.replace(prepared.config.network, gossip_period=prepared.pace.gossip_period)
+    return PublicRound(
+        config=_without_data(msgspec.structs.replace(prepared.config, network=network)),
+        reading=reading_of(prepared),
+        clustering=prepared.study.terms.clustering,
+        sizes=prepared.sizes.tolist(),
+    )
+
+
+def reading_of(prepared: Prepared) -> TableReading:
+    """Returns how the columns of new rows are read for the model of a round."""
+    split = prepared.split
+    return prepared.reading or numbers(split.feature_names or split.train_features.shape[1], split.label_space)
+
+
+def numbers(names: Sequence[str] | int, label_space: LabelSpace) -> TableReading:
+    """Returns the reading of columns that are features as they are. A number of columns gives them the names x0, ..."""
+    names = [f"x{i}" for i in range(names)] if isinstance(names, int) else names
+    return TableReading(label="label", classes=label_space.classes, columns=tuple(NumberColumn(name=n) for n in names))
+
+
+def read(file: str, overrides: Sequence[str] = ()) -> PublicRound:
+    """Reads a file of ``PublicRound.to_json``. ``overrides`` change its settings, as in ``config.load``.
+
+    Raises:
+        ConfigurationError: The file cannot be read, or a setting is not allowed.
+    """
+    try:
+        public = msgspec.json.decode(Path(file).read_bytes(), type=PublicRound)
+    except (OSError, ValueError, RecursionError) as exc:
+        why = exc.strerror if isinstance(exc, OSError) else f"{exc}; `p2p-labeldp deploy` writes such files"
+        raise ConfigurationError(f"{file!r} can't be read: {why}", field="configuration") from exc
+    settings = configs.from_mapping(msgspec.json.decode(configs.canonical_json(public.config)), overrides)
+    return msgspec.structs.replace(public, config=settings)
+
+
+def of_table(config: Config, *, suggest: bool, say: Callable[[str], None]) -> PublicRound:
+    """Reads the table ``data.csv`` as public features for the classes ``data.classes``, and fits the clusters to it.
+
+    Args:
+        config: The settings. ``data.label`` is not used: every column is a feature, unless it is left out.
+        suggest: As in ``of_features``.
+        say: Receives notes on the table, and warnings.
+
+    Raises:
+        ConfigurationError: The table cannot be read or is ambiguous, or a setting does not fit it.
+    """
+    assert config.data.csv is not None
+    with renaming_field({"label space": "data.classes"}):
+        classes = LabelSpace(classes=config.data.classes or ()).classes
+    choices = preparation.choices_of(config.data)
+    seen = user_tables.look(config.data.csv, choices=choices)
+    if seen.questions:
+        raise user_tables.UnsettledTable(seen.findings)
+    found = feature_columns.features(seen.rows, label="", choices=choices)
+    for finding in seen.findings:
+        say(f"note: {finding.text}")
+    known = {name.casefold() for name in classes}
+    for column in found.readings:
+        if isinstance(column, CategoryColumn) and known <= {name.casefold() for name in column.categories}:
+            say(f"warning: column {column.name!r} holds the classes; if it is the label, a learner must not have it")
+    reading = TableReading(label="label", classes=classes, columns=tuple(found.readings))
+    return of_features(config, found.matrix(), reading, suggest=suggest)
+
+
+def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableReading, *, suggest: bool) -> PublicRound:
+    """Fits the clusters to public features.
+
+    The rows can be those of the peers, or a sample of similar ones. The clusters are made for ``exchange.quorum``
+    peers, by default one for each row.
+
+    Args:
+        config: The settings.
+        rows: The features, shape (n, d).
+        reading: The classes, and how columns became these features.
+        suggest: Whether to choose the number of clusters, instead of taking ``clusters.count``.
+
+    Raises:
+        ConfigurationError: There are too few peers for one cluster, or more clusters than rows.
+    """
+    peers, least, mechanism = config.exchange.quorum or len(rows), preparation.minimum_size(config), config.mechanism
+    if peers < least:
+        raise ConfigurationError(
+            f"{least} members are needed in a cluster, but {peers} peers are expected; choose a smaller size, which"
+            " needs more noise",
+            field="clusters.minimum_size",
+        )
+    if peers != len(rows):
+        least = min(math.ceil(_MARGIN * least * len(rows) / peers), len(rows))
+    if suggest:
+        usual = suggested_clusters.count_for(
+            peers, 1, len(reading.classes), kind=mechanism.kind, target_epsilon=mechanism.target_epsilon or 1.0
+        )
+        clusters = msgspec.structs.replace(config.clusters, count=min(usual, len(rows) // least))
+        config = msgspec.structs.replace(config, clusters=clusters)
+    rows = rows[np.lexsort(rows.T)]  # tables are often sorted by their label, and the centres would depend on that
+    found = clustering.clustered(rows, count=config.clusters.count, minimum_size=least, seed=preparation.PUBLIC_SEED)
+    sizes = np.ceil(np.bincount(found.clusters) * peers / len(rows)).astype(np.int64)
+    return PublicRound(
+        config=_without_data(config), reading=reading, clustering=found.clustering.to_payload(), sizes=sizes.tolist()
+    )
+
+
+def _without_data(config: Config) -> Config:
+    """Keeps only the name of the data. Paths and the options of the label column are not for the learner."""
+    name = config.data.name or Path(config.data.csv or "").name
+    return msgspec.structs.replace(config, data=configs.Data(name=name, test_share=0.0), topology=configs.Topology())

@@ -1,0 +1,115 @@
+"""Sets up peers with their own keys and state files, and runs them. Commands and Python programs share this code."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from pathlib import Path
+
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.events import Ended, Event, Outcome, Reason
+from p2p_labeldp.network import options, store
+from p2p_labeldp.network.monitoring import operating
+from p2p_labeldp.network.peer_setup import PeerSetup
+from p2p_labeldp.network.peers import run_peers
+from p2p_labeldp.network.tls import Tls
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.peer.policy import Policy
+from p2p_labeldp.randomness import Secret
+
+
+@contextmanager
+def opened(
+    example: Example,
+    label_space: LabelSpace,
+    *,
+    secret: bytes,
+    key: Path,
+    place: tuple[str, int],
+    learner: Address,
+    contacts: Sequence[Address],
+    policy: Policy,
+    bind: str | None = None,
+    enrolment: str | None = None,
+    state: str | Path | None = None,
+    new_state: bool = False,
+    another_roster: bool = False,
+    label_budget: float | None = None,
+) -> Iterator[PeerSetup]:
+    """Gives the setup of a peer, and keeps its state file open meanwhile.
+
+    ``secret`` is the content of the file ``key``, and ``place`` has host and port. The other arguments are the options
+    of the command ``peer``.
+
+    Raises:
+        ConfigurationError: The enrolment or the state file does not belong to the key, or the state file is in use.
+    """
+    randomness = Secret(secret)
+    keys, signed = Keys(randomness.identity()), b""
+    if enrolment is not None:
+        signed, signer = options.read_enrolment(enrolment, expected_peer=keys.peer_id)
+        policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
+    kept = store.open_beside(
+        key,
+        peer_id=keys.peer_id.hex(),
+        state=None if state is None else Path(state),
+        new_state=new_state,
+        another_roster=another_roster,
+        label_budget=label_budget,
+    )
+    with closing(kept):
+        yield PeerSetup(
+            keys=keys,
+            coins=randomness,
+            example=example,
+            label_space=label_space,
+            host=place[0],
+            port=place[1],
+            learner=learner,
+            contacts=tuple(contacts),
+            sequence=time.time_ns() // 1_000_000,  # only has to grow with every start
+            policy=policy,
+            store=kept,
+            enrolment=signed,
+            bind=bind,
+        )
+
+
+async def run_to_outcomes(
+    parties: Sequence[PeerSetup],
+    stopped: asyncio.Event,
+    *,
+    tell: Callable[[Event], None] | None,
+    ended: Callable[[Ended], None],
+    operator: tuple[str, int] | None,
+    tls: Tls | None,
+    quiet: bool = False,
+) -> None:
+    """Runs peers until each one has an outcome. If it is cancelled, their rounds stay in their state files.
+
+    Args:
+        parties: Keys, example and settings of each peer.
+        stopped: Ends the round early when it is set. Peers that have not reported then abstain.
+        tell: Called with every event, unless it is None.
+        ended: Called once for each peer, with its outcome.
+        operator: Address at which health checks and metrics are served, if any.
+        tls: Certificates for TLS, if any.
+        quiet: Log no warning while the peers wait for their learner.
+    """
+    missing = {party.name for party in parties}
+
+    def sink(event: Event) -> None:
+        if tell is not None:
+            tell(event)
+        if isinstance(event, Ended) and event.peer in missing:
+            missing.remove(event.peer)
+            ended(event)
+
+    async with operating(operator, sink) as (watcher, heard):
+        await run_peers(parties, heard, stopped=stopped, watcher=watcher, tls=tls, quiet=quiet)
+    for name in sorted(missing, key=str):
+        ended(Ended(peer=name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY))

@@ -1,0 +1,160 @@
+"""Reads the options of a peer or learner, for the commands and for Python programs. Errors name the option.
+
+``--help`` imports this module, so each function imports what it needs.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+
+if TYPE_CHECKING:
+    from p2p_labeldp.network.tls import Tls
+    from p2p_labeldp.protocol.address import Address
+    from p2p_labeldp.protocol.peer.policy import Policy
+
+SECRET_BYTES = 32
+_FLAGS = {
+    "epsilon": "--max-epsilon",
+    "local_epsilon": "--max-local-epsilon",
+    "colluders": "--colluders",
+    "colluder_epsilon": "--max-colluder-epsilon",
+    "minimum_size": "--minimum-size",
+}
+
+
+def keys_of(file: str) -> tuple[bytes, str]:
+    """Returns the secret in a key file, and the id (hex) that derives from it.
+
+    Raises:
+        ConfigurationError: The file cannot be read or is not a key file.
+    """
+    from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.randomness import Secret
+
+    try:
+        secret = bytes.fromhex(Path(file).read_text(encoding="ascii").strip())
+    except OSError as exc:
+        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="--key") from exc
+    except ValueError:
+        secret = b""
+    if len(secret) != SECRET_BYTES:
+        raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
+    return secret, Keys(Secret(secret).identity()).peer_id.hex()
+
+
+def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
+    """Returns the enrolment in a file, and the id of the key that signed it.
+
+    Raises:
+        ConfigurationError: The file cannot be read, is not an enrolment, or is that of another peer.
+    """
+    from p2p_labeldp.crypto.keys import Keys
+    from p2p_labeldp.errors import ProtocolError
+    from p2p_labeldp.protocol import admission
+
+    try:
+        with Path(file).open("rb") as opened:
+            enrolment = opened.read(admission.MAX_ENROLMENT_BYTES + 1)
+    except OSError as exc:
+        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="--enrolment") from exc
+    try:
+        signer, enrolled = admission.signer_of(enrolment, Keys(bytes(32)))  # any key can verify
+    except ProtocolError as exc:
+        raise ConfigurationError(
+            f"{file!r} is not an enrolment; create one with `p2p-labeldp enrol`", field="--enrolment"
+        ) from exc
+    if enrolled != expected_peer:
+        raise ConfigurationError(
+            f"{file!r} is the enrolment of peer {enrolled.hex()[:16]}; this peer is {expected_peer.hex()[:16]}",
+            field="--enrolment",
+        )
+    return enrolment, signer
+
+
+def policy_of(
+    *,
+    max_epsilon: float | None,
+    max_local_epsilon: float | None,
+    colluders: int | None,
+    max_colluder_epsilon: float | None,
+    minimum_size: int,
+    enrolment_key: str | None = None,
+) -> Policy:
+    """Builds a peer's policy from its command-line options: the limits that a round must meet for it to take part.
+
+    Raises:
+        ConfigurationError: A limit is impossible. The message names its option.
+    """
+    from p2p_labeldp.protocol.peer.policy import Policy
+
+    pinned = None if enrolment_key is None else peer_id(enrolment_key, field="--enrolment-key")
+    with renaming_field(_FLAGS):
+        return Policy(
+            epsilon=max_epsilon,
+            local_epsilon=max_local_epsilon,
+            colluders=colluders,
+            colluder_epsilon=max_colluder_epsilon,
+            minimum_size=minimum_size,
+            enrolment_key=pinned,
+        )
+
+
+def tls_of(certificate: str | None, key: str | None, authority: str | None) -> Tls | None:
+    """Loads the TLS certificate, key and authority from their files. Returns None if no file is given.
+
+    Raises:
+        ConfigurationError: Only some of the options are given, or a file is invalid.
+    """
+    if certificate is None and key is None and authority is None:
+        return None
+    if certificate is None or key is None or authority is None:
+        raise ConfigurationError(
+            "works only together with --tls-key and --tls-authority; give all three or none", field="--tls-certificate"
+        )
+    from p2p_labeldp.network import tls
+
+    return tls.load(certificate=certificate, key=key, authority=authority)
+
+
+def bind_of(address: str | None) -> str | None:
+    """Checks the option ``--bind`` and returns it.
+
+    Raises:
+        ConfigurationError: The value is not a host name or IP address.
+    """
+    if address is not None:
+        from p2p_labeldp.protocol.address import authority
+
+        try:
+            authority(address, 1)
+        except ConfigurationError as exc:
+            raise ConfigurationError(str(exc).removeprefix("address: "), field="--bind") from exc
+    return address
+
+
+def peer_id(text: str, *, field: str) -> bytes:
+    """Parses a peer id, or the id in ``id@host:port``.
+
+    Raises:
+        ConfigurationError: The text is not an id of 64 hexadecimal digits.
+    """
+    try:
+        found = bytes.fromhex(text.partition("@")[0])
+    except ValueError:
+        found = b""
+    if len(found) != 32:
+        raise ConfigurationError(f"{text[:200]!r} given; an id of 64 hexadecimal digits is needed", field=field)
+    return found
+
+
+def address_of(text: str, field: str) -> Address:
+    """Parses an option of the form ``id@host:port``."""
+    from p2p_labeldp.protocol.address import Address
+
+    try:
+        return Address.parse(text)
+    except ConfigurationError as exc:
+        raise ConfigurationError(str(exc).removeprefix("address: "), field=field) from exc

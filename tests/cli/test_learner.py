@@ -1,0 +1,142 @@
+"""``learner`` without labels, and with ``--exit-status``. Whole rounds are in ``tests/studies/test_parties.py``."""
+
+import errno
+import json
+import logging
+import signal
+import tempfile
+from pathlib import Path
+
+import pytest
+from free_ports import free_ports
+
+from p2p_labeldp.cli import main
+from p2p_labeldp.cli.options import round_source
+from p2p_labeldp.experiment import deployed_learner, public_round
+from p2p_labeldp.network.host import Host
+from p2p_labeldp.network.learner import stored_round
+from p2p_labeldp.results import run_directory
+
+TABLE = ["features.csv", "--classes", "no,yes", "--epsilon", "1"]
+SHORT = [f"--set=exchange.deadlines.{one}" for one in ("join=0.1", "exchange=1.6", "closing=0.1", "report=0.1")]
+KEPT = ["--key", "k", "--out", "out", "--exit-status"]
+
+
+@pytest.fixture(autouse=True)
+def _folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("features.csv").write_text("age,ward\n" + "".join(f"{20 + i * 7 % 23},{'ab'[i % 2]}\n" for i in range(40)))
+    main(["keygen", "k"])
+
+
+def learner(*arguments):
+    return main(["learner", "--listen", f"127.0.0.1:{free_ports(1)[0]}", *arguments])
+
+
+def terminate_when_open(monkeypatch):
+    start = Host.start
+    monkeypatch.setattr(Host, "start", lambda *a, **k: (start(*a, **k), signal.raise_signal(signal.SIGTERM)))
+
+
+def opened_store():
+    return round_source.learner_store("k", state=None, used=None, new_state=False)
+
+
+def round_in_state():
+    store = opened_store()
+    try:
+        return stored_round(store)
+    finally:
+        store.close()
+
+
+def test_learner_runs_the_manifest_of_a_table_without_labels(monkeypatch, capsys):
+    assert main(["manifest", "create", *TABLE, "--key", "k", "--out", "m"]) == 0
+    assert "each peer's features, in order: age, ward=b" in capsys.readouterr().err
+    assert main(["manifest", "show", "m", "--json"]) == 0
+    shown = json.loads(capsys.readouterr().out)
+    assert (shown["classes"], shown["features"], shown["target_epsilon"]) == (["no", "yes"], 2, 1)
+    terminate_when_open(monkeypatch)
+    assert learner(*TABLE, "--key", "k", "--manifest", "m", "--out", "out") == 0
+    assert json.loads(Path("out/guarantee.json").read_text())["statement"]["round"] == shown["round"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "text"),
+    [
+        (["features.csv"], "--classes: missing"),
+        (["features.csv", "--classes", "yes"], "--classes: "),
+        (["missing.csv", "--classes", "no,yes"], "TABLE: "),
+        ([*TABLE, "--clusters", "41"], "--clusters: 41 given"),
+        ([*TABLE, "--set", "exchange.quorum=5"], "20 members are needed in a cluster, but 5 peers"),
+        (["by-hand", "--classes", "no,yes"], "--classes: given, but 'by-hand' is not a table"),
+        ([f"missing{public_round.SUFFIX}"], "can't be read: No such file"),
+        (["heart.invite", "--epsilon", "1"], "--epsilon: given, but a study does not use it"),
+    ],
+)
+def test_wrong_source_is_refused(capsys, arguments, text):
+    assert learner(*arguments) == 2
+    assert text in capsys.readouterr().err.splitlines()[-1]
+
+
+def test_column_with_the_classes_gets_a_warning_even_if_quiet(monkeypatch, capsys):
+    terminate_when_open(monkeypatch)
+    assert learner("features.csv", "--classes", "A,B", "--quiet") == 0
+    assert "warning: column 'ward' holds the classes" in capsys.readouterr().err
+
+
+def test_signal_keeps_the_round_and_no_report_fails_also_after_a_restart(monkeypatch, capsys):
+    with monkeypatch.context() as patch:
+        terminate_when_open(patch)
+        assert learner(*TABLE, *SHORT, *KEPT) == 143
+    began = round_in_state()
+    assert not Path("out").exists()
+    assert learner(*TABLE, *SHORT, *KEPT) == 3
+    assert json.loads(Path("out/guarantee.json").read_text())["statement"]["round"] == began
+    assert learner(*TABLE, *SHORT, *KEPT) == 3
+    assert "the round is over, and its result is in out" in capsys.readouterr().err
+    main(["keygen", "other"])
+    assert learner(*TABLE, *KEPT, "--key", "other") == 2
+
+
+def test_result_of_an_earlier_round_does_not_erase_the_unfinished_one(monkeypatch):
+    terminate_when_open(monkeypatch)
+    assert learner(*TABLE, "--key", "k", "--out", "out") == 0
+    assert learner(*TABLE, "--key", "k", "--exit-status") == 143
+    assert learner(*TABLE, *KEPT) == 2
+    assert round_in_state() is not None
+
+
+def test_locked_file_is_a_fault_only_with_exit_status():
+    store = opened_store()
+    assert (learner(*TABLE, *KEPT), learner(*TABLE, *KEPT[:-1])) == (1, 2)
+    store.close()
+    with run_directory.claimed("out"):
+        assert (learner(*TABLE, *KEPT), learner(*TABLE, *KEPT[:-1])) == (1, 2)
+
+
+@pytest.mark.parametrize("room_later", [True, False])
+def test_learner_without_a_key_keeps_its_result_on_a_full_disk(monkeypatch, tmp_path, capsys, caplog, room_later):
+    write, failures = run_directory.RunDirectory.write, []
+
+    def full(directory, **files):
+        if directory.path.name != "out" or (room_later and len(failures) == 2):
+            return write(directory, **files)
+        failures.append(directory)
+        if not room_later and len(failures) == 2:
+            signal.raise_signal(signal.SIGTERM)
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    async def at_once(*_):
+        pass
+
+    monkeypatch.setattr("p2p_labeldp.network.learner._end_of_round", at_once)
+    monkeypatch.setattr(run_directory.RunDirectory, "write", full)
+    monkeypatch.setattr(deployed_learner, "_RETRY_SECONDS", 0.01)
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    monkeypatch.setattr(logging.getLogger("p2p_labeldp"), "propagate", True)
+    assert learner(*TABLE, "--out", "out") == (0 if room_later else 1)
+    assert caplog.text.count("tries again until there is room") == 1
+    (saved,) = (file.parent for file in tmp_path.glob("*/result.json"))
+    assert saved.name == "out" if room_later else saved.name in capsys.readouterr().err
+    assert main(["verify", str(saved)]) == 0
