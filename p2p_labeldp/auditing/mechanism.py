@@ -7,6 +7,8 @@ and knows which member each one belongs to.
 
 from __future__ import annotations
 
+import random
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol, runtime_checkable
 
@@ -24,6 +26,7 @@ from p2p_labeldp.auditing.lower_bound import (
 )
 from p2p_labeldp.auditing.observations import Array, OnesSample, Rounds
 from p2p_labeldp.errors import ConfigurationError, check_integer
+from p2p_labeldp.mechanisms.interface import LabelMechanism
 
 CHUNK = 1_000_000  # labels that a mechanism gets at a time: 8 MB
 
@@ -100,6 +103,26 @@ class Source:
         return OnesSample(cluster_size=self.cluster_size, ones=ones, counts=self.ones(ones=ones, rounds=rounds))
 
 
+class Sampler:
+    """The ``Mechanism`` of a ``LabelMechanism``. ``drawn`` is called with 1 after each release.
+
+    Each row is a release of its own. A mechanism can pool clusters, so rows of one release would not be independent.
+    """
+
+    def __init__(self, mechanism: LabelMechanism, drawn: Callable[[int], None] = lambda releases: None) -> None:
+        self.classes, self.epsilon = mechanism.num_classes, mechanism.epsilon
+        self._mechanism, self._drawn = mechanism, drawn
+
+    def sample(self, labels: Array, rng: np.random.Generator) -> Array:
+        """Releases each row as the only cluster; see ``Mechanism``."""
+        source = random.Random(rng.bytes(16))  # noqa: S311  an audit hides nothing
+        outputs, clusters = np.empty(labels.shape, dtype=np.int64), np.zeros(labels.shape[1], dtype=np.int64)
+        for number, row in enumerate(labels):
+            outputs[number] = self._mechanism.release(row, clusters, count=1, rng=source).labels
+            self._drawn(1)
+        return outputs
+
+
 def measured_epsilon(
     mechanism: Mechanism,
     *,
@@ -157,6 +180,8 @@ def _runs(mechanism: Mechanism, row: Array, rounds: int, rng: np.random.Generato
                 f"{answer.dtype} of shape {answer.shape} returned; whole numbers of shape {labels.shape} are needed",
                 field="mechanism.sample",
             )
+        if not 0 <= answer.min() <= answer.max() < mechanism.classes:
+            raise ConfigurationError(f"labels must be from 0 to {mechanism.classes - 1}", field="mechanism.sample")
         outputs.append(answer)
     return outputs
 

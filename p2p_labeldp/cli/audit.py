@@ -8,9 +8,11 @@ from typing import Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.options.data_source import Mechanism
 from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
 from p2p_labeldp.cli.options.measuring import Steps, progress_lines
 from p2p_labeldp.cli.output.answers import Json, answer, refusing
+from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """Measure epsilon of one cluster, and check the implementation.
@@ -23,10 +25,10 @@ The population engine runs the rounds, and umbrella sampling over its random dra
 processes or virtual, communicating peers run them, and the interval is computed from their flip rate. Each round then
 has as many clusters as --peers allows, and in a third of the clusters all members have label 1.
 
---mechanism audits your own mechanism: an object with `classes` and `sample(labels, rng)`, or a function or class that
-returns one. `labels` and the result have the shape (rounds, members). The audit first tests the requirements for all
-mechanisms. A mechanism with a flip_probability is then audited like resampling, any other one without knowledge of its
-distribution, at its own delta.
+--mechanism audits another mechanism, such as cluster_rr, or your own class with `release`, at --epsilon. The audit sees
+the labels of one cluster, and fails if its lower bound is above the stated epsilon. An object with `classes` and
+`sample(labels, rng)` is first tested for the requirements of all mechanisms. With a flip_probability it is then audited
+like resampling, otherwise at its own delta.
 
 --mechanism masked_counts audits the noise of a count with the fewest honest members that the guarantee allows for, or
 with --honest of them. It fails if it measures more than --epsilon.
@@ -36,17 +38,17 @@ Examples:
 \b
     p2p-labeldp audit --cluster-size 10 --flip 0.1 --trials 100000
     p2p-labeldp audit --cluster-size 16 --flip 0.1 --trials 16 --engine processes --peers 128
-    p2p-labeldp audit --cluster-size 16 --trials 100000 --mechanism mine.py:Mechanism
+    p2p-labeldp audit --cluster-size 16 --epsilon 0.5 --mechanism mine.py:Mine
 """
 
-ENGINES = ("population", "virtual", "processes")
+ENGINES = table.ENGINES
 
 
 def command(
     cluster_size: Annotated[int, typer.Option(metavar="S", help="Number of members, 1 to 20,000.")] = 64,
     trials: Annotated[
         int | None,
-        typer.Option(metavar="N", help="Plain rounds, 2 to 10^8. Default: 100,000; with peers, those of one round."),
+        typer.Option(metavar="N", help="Plain rounds, 2 to 10^8. Default: 100,000; fewer with peers or `release`."),
     ] = None,
     flip: Annotated[
         float | None,
@@ -62,12 +64,10 @@ def command(
     peers: Annotated[
         int | None, typer.Option(metavar="N", help="Peers per round, not for population. Default: 256.")
     ] = None,
-    mechanism: Annotated[
-        str | None, typer.Option(metavar="FILE.py:NAME", help="Audit this mechanism. MODULE:NAME works too.")
-    ] = None,
+    mechanism: Mechanism = None,
     as_json: Json = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
-    epsilon: Annotated[float | None, typer.Option(metavar="E", help="Target of masked_counts. Default: 1.")] = None,
+    epsilon: Annotated[float | None, typer.Option(metavar="E", help="Target of --mechanism. Default: 1.")] = None,
     honest: Annotated[int | None, typer.Option(metavar="R", help="Honest members in a sum of masked_counts.")] = None,
     overrides: Annotated[
         list[str] | None,
@@ -79,8 +79,6 @@ def command(
     ] = False,
 ) -> None:
     """Runs ``p2p-labeldp audit``, which ``HELP`` describes."""
-    if engine not in ENGINES:
-        raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="--engine")
     if engine == "population" and peers is not None:
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
     clock, conditions = _settings(overrides or [])
@@ -89,7 +87,7 @@ def command(
     from p2p_labeldp.studies.arguments import check_audited_rounds
 
     with refusing():
-        if engine == "processes":
+        if table.named(engine).has_processes:
             check_system()
         check_audited_rounds(cluster_size, 2 if trials is None else trials)
 

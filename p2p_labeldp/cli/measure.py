@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 from msgspec.structs import asdict
 
-from p2p_labeldp.cli.options.data_source import Overrides
+from p2p_labeldp.cli.options.data_source import Mechanism, Overrides
 from p2p_labeldp.cli.options.measuring import Steps, progress_lines
 from p2p_labeldp.cli.output.answers import refusing
 from p2p_labeldp.errors import ConfigurationError
@@ -33,8 +33,9 @@ The result has for each size
 
 The population engine runs the rounds, and umbrella sampling over its random draws gives the interval. With --engine
 processes or virtual, communicating peers run them, with as many clusters per round as --peers allows; the interval is
-then computed from their flip rate. --mechanism measures your own mechanism. It must have classes = 2, a
-flip_probability and sample(labels, rng).
+then computed from their flip rate. --mechanism measures another mechanism, such as cluster_rr, or your own class. It
+gets a lower bound from 20,000 trials, and fails if that is above its stated epsilon. With classes = 2, a
+flip_probability and sample(labels, rng), it is measured like resampling.
 
 The directory DIR gets measure.jsonl, measure.csv and the figure as measure.png, .svg and .pdf. After an interruption,
 start the same command again: it skips the sizes that measure.jsonl has for the same settings.
@@ -70,6 +71,14 @@ _COMPARED = {
     "paper ~": "paper_epsilon",
     "trials": "trials",
 }
+_STATED = {
+    "size": "cluster_size",
+    "delta": "delta",
+    "stated": "epsilon",
+    "at least": "epsilon_lower",
+    "verdict": "verdict",
+}
+_STATED |= {"accuracy": "accuracy", "non-private": "accuracy_non_private"}
 _TARGET = """\
 each size has the flips that epsilon {:g} needs; to see epsilon fall with the size, fix the flip probability:
     p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes"""
@@ -99,10 +108,7 @@ def command(
     peers: Annotated[
         int | None, typer.Option("--peers", metavar="N", help="Peers per round, not for population. Default: 256.")
     ] = None,
-    mechanism: Annotated[
-        str | None,
-        typer.Option("--mechanism", metavar="FILE.py:NAME", help="Measure this mechanism. MODULE:NAME works too."),
-    ] = None,
+    mechanism: Mechanism = None,
     seed: Annotated[int, typer.Option("--seed", metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")] = 0,
     confidence: Annotated[
         float, typer.Option("--confidence", metavar="C", help="Confidence of each interval and lower bound.")
@@ -176,10 +182,11 @@ def command(
     if as_json:
         typer.echo(json.dumps({"rows": [plain(row) for row in found]}, allow_nan=False))
     else:
-        runs = f"{engine} engine" if mechanism is None else mechanism
+        runs = mechanism or (f"{engine} engine" if question.kind is None else question.kind.key)
         about = f"{configuration}, {runs}, {_trials_text(question, wanted)}, confidence {confidence:g}, seed {seed}"
-        typer.echo("\n\n".join([about, _table(found, COLUMNS), _table(found, _COMPARED), "\n".join(_notes(found))]))
-        if chosen.mechanism.flip_probability is None and mechanism is None:
+        tables = [_table(found, columns) for columns in ([COLUMNS, _COMPARED] if question.resamples else [_STATED])]
+        typer.echo("\n\n".join([about, *tables, "\n".join(_notes(found))]))
+        if chosen.mechanism.flip_probability is None and not found[0].mechanism:
             typer.echo(_TARGET.format(chosen.mechanism.target_epsilon))
 
 
@@ -213,8 +220,11 @@ def _notes(rows: Sequence[Row]) -> Iterator[str]:
 
     yield from (f"measured: {text}" for name, text in measurements.METHODS.items() if name in {r.method for r in rows})
     yield "at least: lower bound from plain rounds; it assumes only that rounds are independent"
-    yield "epsilon is that of one label against the learner; 'paper' is an order of magnitude"
-    yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
+    if rows[0].claim:
+        yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
+    if rows[0].flip_probability is not None:
+        yield "epsilon is that of one label against the learner; 'paper' is an order of magnitude"
+        yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
     for reason in dict.fromkeys(row.no_interval for row in rows if row.no_interval):
         sizes = ", ".join(str(row.cluster_size) for row in rows if row.no_interval == reason)
         yield f"size {sizes}: no interval: {reason}"

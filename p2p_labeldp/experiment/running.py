@@ -167,7 +167,12 @@ def run(
 
 
 def accuracy(
-    config: Config, *, seed: int, release: Release | None = None, table: UserTable | None = None
+    config: Config,
+    *,
+    seed: int,
+    release: Release | None = None,
+    table: UserTable | None = None,
+    kind: Kind | None = None,
 ) -> tuple[Accuracy, list[int]]:
     """Returns the accuracy after a round on the population engine, and the cluster sizes. Computes no guarantee.
 
@@ -176,11 +181,12 @@ def accuracy(
         seed: Seed of the run.
         release: Maps one cluster's true labels to its reported labels. If given, it is used instead of the engine.
         table: A user's table, in place of the configuration's data.
+        kind: As in ``prepare``.
 
     Raises:
         ConfigurationError: The configuration is invalid.
     """
-    prepared = preparation.prepare(config, engine="population", seed=seed, table=table)
+    prepared = preparation.prepare(config, engine="population", seed=seed, table=table, kind=kind)
     noisy = run_round.play(prepared, Silence()).noisy if release is None else run_round.released(prepared, release)
     return training.accuracy_of(prepared, training.fit(prepared, noisy)), prepared.sizes.tolist()
 

@@ -18,6 +18,7 @@ from p2p_labeldp import mechanisms
 from p2p_labeldp.errors import ConfigurationError
 
 RESAMPLING, OWN = "resampling", "own"
+CLAIMED = "claimed by {}, not proved"
 NOISY, ONE_LABEL = "noisy labels", "differ in one label"
 
 
@@ -53,6 +54,11 @@ class Kind:
     explanation: str = ""
     by_peers: bool = False
     order: int = 65
+
+    @property
+    def claim(self) -> str | None:
+        """``CLAIMED`` for a user's mechanism; None for a proved one."""
+        return CLAIMED.format(self.name) if self.key == OWN else None
 
 
 @cache

@@ -38,7 +38,8 @@ def audit_lines(record: Mapping[str, Any]) -> dict[str, str]:
     if record["method"]:
         lines["method"] = METHODS[record["method"]]
     if record["epsilon"] is not None:
-        lines["exact" if record["conformance"] else "stated"] = places_up(record["epsilon"])
+        claim = f", {record['claim']}" if record.get("claim") else ""
+        lines["exact" if record["conformance"] and not claim else "stated"] = places_up(record["epsilon"]) + claim
     lines["proved"] = (
         f"epsilon is at least {places_down(record['epsilon_lower'])} at delta {digits_up(record['delta'])},"
         f" confidence {record['confidence']:g}; a lower bound, not a guarantee"

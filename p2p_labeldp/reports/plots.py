@@ -39,7 +39,7 @@ class Band:
         cluster_size: Number of members.
         measured: Measured lower bound of epsilon.
         exact: Exact epsilon against the learner alone.
-        shuffle: Exact epsilon with a trusted shuffler.
+        shuffle: Exact epsilon with a trusted shuffler; NaN if the mechanism is not resampling.
         local: Local epsilon.
         accuracy: Accuracy of models trained on reports, if there are any.
         accuracy_non_private: Accuracy of models trained on true labels, if there are any.
@@ -58,7 +58,7 @@ class Band:
     flip_probability: float | None = None
 
 
-def bands_against_size(bands: Sequence[Band], *, title: str) -> Any:
+def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resampling, exact") -> Any:
     """Draws epsilon by cluster size, and accuracy next to it if there is any.
 
     Exact epsilons are lines, measured ones points with error bars, and lower bounds triangles. A strip below enlarges
@@ -67,6 +67,7 @@ def bands_against_size(bands: Sequence[Band], *, title: str) -> Any:
     Args:
         bands: Values in the order of their cluster sizes. Infinite epsilons are left out.
         title: What was measured, with delta and confidence.
+        stated: Name of the line of exact epsilons.
 
     Returns:
         A Matplotlib figure without a window.
@@ -84,7 +85,7 @@ def bands_against_size(bands: Sequence[Band], *, title: str) -> Any:
     with matplotlib.rc_context(_STYLE):
         figure = Figure(figsize=(2.4 + 2.8 * len(panels), 4.2), layout="constrained")
         axes = figure.subplot_mosaic(mosaic, height_ratios=(3, 1), sharex=True)
-        _draw_epsilons(axes["epsilon"], finite)
+        _draw_epsilons(axes["epsilon"], finite, stated)
         if estimated:
             axes["ratio"].axhline(1, color=BAND)
             _draw_estimates(axes["ratio"], estimated, [band.exact for band in estimated])
@@ -143,15 +144,16 @@ def save(figure: Any, path: Path) -> list[Path]:
     return written
 
 
-def _draw_epsilons(axis: Any, bands: Sequence[Band]) -> None:
+def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
     if not bands:
         axis.text(0.5, 0.5, r"no flips: $\varepsilon$ is infinite", transform=axis.transAxes, ha="center")
         return
     sizes = [band.cluster_size for band in bands]
     exact = [band.exact for band in bands]
-    axis.plot(sizes, [band.local for band in bands], "--", color=LOCAL, label=r"local, $\ln((1-f)/f)$")
-    axis.plot(sizes, [band.shuffle for band in bands], "-.", color=SHUFFLE, label="trusted shuffler, exact")
-    axis.plot(sizes, exact, "-" if len(sizes) > 1 else "_", color=BAND, markersize=14, label="resampling, exact")
+    if not math.isnan(bands[0].shuffle):
+        axis.plot(sizes, [band.local for band in bands], "--", color=LOCAL, label=r"local, $\ln((1-f)/f)$")
+        axis.plot(sizes, [band.shuffle for band in bands], "-.", color=SHUFFLE, label="trusted shuffler, exact")
+    axis.plot(sizes, exact, "-" if len(sizes) > 1 else "_", color=BAND, markersize=14, label=stated)
     lower = [band.measured or math.nan for band in bands]
     axis.plot(
         sizes, lower, "^", color=BAND, markersize=4.5, markerfacecolor="white", label="at least, from plain rounds"

@@ -21,7 +21,7 @@ from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import MaskedFeatureSums, squared_sensitivity
 from p2p_labeldp.results import feature_sums, masked_rounds
-from p2p_labeldp.results.result import CLAIMED, ClusterResult, ViewResult
+from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 AnyMechanism: TypeAlias = LabelMechanism | MaskedFeatureSums
 RESAMPLING, MASKED_COUNTS = kinds.RESAMPLING, masked_counts.KIND.key
@@ -30,25 +30,29 @@ MechanismKind: Any = Literal[tuple(kinds.table())]
 
 
 def created(kind: Kind, chosen: Mechanism, *, num_classes: int, peers: int) -> AnyMechanism:
-    """Returns the mechanism of a kind other than resampling, with the settings ``chosen``.
+    """Returns the mechanism of a kind other than resampling, with the settings ``chosen``."""
+    if kind.key == feature_sums.KIND:
+        return feature_sums.configured(chosen, num_classes=num_classes, peers=peers)
+    return of_labels(kind, chosen, num_classes)
+
+
+def of_labels(kind: Kind, chosen: Mechanism, num_classes: int) -> LabelMechanism:
+    """Returns a mechanism that needs only labels and clusters, with the settings ``chosen``.
 
     Raises:
-        ConfigurationError: A setting is impossible for this number of classes or peers.
+        ConfigurationError: The kind needs more, or a setting is impossible for this number of classes.
     """
     if kind.create is None:
-        return feature_sums.configured(chosen, num_classes=num_classes, peers=peers)
+        raise ConfigurationError(f"{kind.key!r} given; use `run` or simulate() for it", field="mechanism.kind")
     settings = {key: getattr(chosen, key) for key in kind.settings}
     with renaming_field({"epsilon": "mechanism.target_epsilon"} | {key: f"mechanism.{key}" for key in settings}):
         mechanism: LabelMechanism = kind.create(num_classes=num_classes, epsilon=chosen.target_epsilon, **settings)
     return mechanism
 
 
-def mechanism_of(config: Config, num_classes: int, kind: Kind | None = None) -> LabelMechanism:
-    """Returns the configured mechanism, or that of ``kind``. It must need nothing but labels and clusters."""
-    kind = kind or kinds.named(config.mechanism.kind)
-    if kind.create is None:
-        raise ConfigurationError(f"{kind.key!r} given; use `run` or simulate() for it", field="mechanism.kind")
-    return created(kind, config.mechanism, num_classes=num_classes, peers=0)  # type: ignore[return-value]  # of labels
+def mechanism_of(config: Config, num_classes: int) -> LabelMechanism:
+    """Returns the configured mechanism; see ``of_labels``."""
+    return of_labels(kinds.named(config.mechanism.kind), config.mechanism, num_classes)
 
 
 def guarantees(
@@ -81,8 +85,8 @@ def of_views(mechanism: LabelMechanism, sizes: Sequence[int] = (), kind: Kind | 
     """
     by_class = {getattr(one.create, "__self__", one.create): one for one in kinds.table().values()}
     kind = kind or by_class.get(type(mechanism))
-    if kind is None or kind.key == kinds.OWN:
-        method = curator = CLAIMED.format(type(mechanism).__name__ if kind is None else kind.name)
+    if kind is None or kind.claim:
+        method = curator = kinds.CLAIMED.format(type(mechanism).__name__ if kind is None else kind.name)
     elif isinstance(mechanism, MaskedCounts):
         return masked_rounds.views(mechanism, set(mechanism.groups(sizes).values()))
     else:
@@ -108,6 +112,6 @@ def ledger_entry(
         mechanism=kind.key,
         level=alone,
         with_members=None if everyone == alone else everyone,
-        claim=views[0].method if kind.key == kinds.OWN else "",
+        claim=kind.claim,
         curator=mechanism.needs_curator,
     )

@@ -29,9 +29,6 @@ from p2p_labeldp.events import Ended, Event, Name, Outcome
 from p2p_labeldp.results import json_text
 from p2p_labeldp.results.verdict import Verdict
 
-CLAIMED = "claimed by {}, not proved"
-"""Method of every guarantee of a user's mechanism, with its name."""
-
 
 class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     """Guarantee for the members of one cluster."""
@@ -159,7 +156,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def claim(self) -> str:
-        """``CLAIMED`` if the guarantees are only stated by a user's mechanism; otherwise empty."""
+        """The words ``claimed by NAME, not proved`` if the mechanism is a user's; otherwise empty."""
         return next((view.method for view in self.views if view.method.startswith("claimed by")), "")
 
 

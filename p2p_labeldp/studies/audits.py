@@ -3,32 +3,30 @@
 from __future__ import annotations
 
 import functools
-import itertools
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
-import numpy.typing as npt
 
-from p2p_labeldp import randomness
+from p2p_labeldp import config, randomness
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
-from p2p_labeldp.auditing.mechanism import Mechanism, measured_epsilon
-from p2p_labeldp.auditing.noisy_counts import audit_count
+from p2p_labeldp.auditing.mechanism import measured_epsilon
 from p2p_labeldp.auditing.umbrella import STEPS, check_steps
 from p2p_labeldp.engines import peer_source, population_source
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
-from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.mechanisms import kinds, masked_counts
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
-from p2p_labeldp.randomness import ShareWords
 from p2p_labeldp.reports import measurements
+from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.studies import own_mechanism
 from p2p_labeldp.studies.arguments import Default, check_audited_rounds, conditions_of, own_errors
 from p2p_labeldp.studies.frames import Tabular, frame_of
-from p2p_labeldp.studies.measuring import own_mechanism
+from p2p_labeldp.studies.measuring import stated_audit
 from p2p_labeldp.studies.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, audit_cluster, counting, silent
 
 if TYPE_CHECKING:
@@ -71,6 +69,7 @@ class Audited(Tabular):
     steps: int = 0
     attack: str | None = None
     no_interval: str | None = "an interval needs resampling with two classes and a flip probability"
+    claim: str | None = None
 
     def frame(self) -> pd.DataFrame:
         """Returns a data frame with a row for each test."""
@@ -96,7 +95,7 @@ def audit(
     seed: int = 0,
     engine: str = "population",
     peers: int | None = None,
-    mechanism: Mechanism | str | None = None,
+    mechanism: str | object | None = None,
     on_rounds: Callable[[int], None] = population_source.unwatched,
     on_round: Callable[[int, int], None] = peer_source.unwatched,
     epsilon: float | None = None,
@@ -110,18 +109,19 @@ def audit(
 
     Args:
         cluster_size: Number of members s, 1 to 20,000.
-        trials: Number of plain rounds, 2 to 10^8. With real peers the default is those of one round.
+        trials: Number of plain rounds, 2 to 10^8. With real peers the default is those of one round. A
+            mechanism with ``release`` runs as often on each data set, by default 20,000 times.
         flip_probability: Probability that a member flips its label. Default: 0.1, or that of ``mechanism``.
         delta: Delta of the lower bound. Default: 1/s^2.
         confidence: Confidence of the lower bound, and of the interval.
         seed: Seed of all random choices.
         engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
         peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256.
-        mechanism: A mechanism of your own in place of an engine: an object with ``classes`` and
-            ``sample(labels, rng)``, or ``FILE.py:NAME``. ``masked_counts`` audits the noise of that mechanism.
+        mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
+            It needs ``release``, or ``classes`` and ``sample(labels, rng)``.
         on_rounds: Progress callback of the population engine. Gets the number of rounds since its last call.
         on_round: Called before each round of the other engines, with its number and the number of rounds.
-        epsilon: Target epsilon of ``masked_counts``. Default: 1.
+        epsilon: Target epsilon of a mechanism with ``release``. Default: 1.
         honest: For ``masked_counts``, the number of honest members whose noise is in the sum. Default: the smallest
             number for which the guarantee holds.
         clock: ``simulated`` or ``real``, for the engine ``processes``.
@@ -135,6 +135,10 @@ def audit(
     check_audited_rounds(cluster_size, trials)
     check_engine(engine)
     check_steps(steps)
+    chosen = own_mechanism.audited(kinds.RESAMPLING if mechanism is None else mechanism)
+    kind = chosen if isinstance(chosen, kinds.Kind) and chosen.key != kinds.RESAMPLING else None
+    if trials is _TRIALS and kind not in (None, masked_counts.KIND):
+        trials = stated_audit.TRIALS
     trials = LEAST_TRIALS_OF_PEERS if trials is _TRIALS and engine != "population" else int(trials)
     randomness.check_seed(seed)
     simulated = conditions_of(conditions or {})
@@ -143,29 +147,26 @@ def audit(
     if simulated.leaving:
         raise ConfigurationError("given, but an audit needs whole clusters; remove the key", field="conditions.leaving")
     at: dict[str, Any] = {"delta": delta, "confidence": confidence}
+    if honest is not None and kind != masked_counts.KIND:
+        raise ConfigurationError(f"{honest} given; only the mechanism masked_counts takes it", field="honest")
+    if kind is not None:
+        if engine != "population" or flip_probability is not None or peers is not None:
+            raise ConfigurationError(f"{mechanism} takes no engine, peers or flip probability", field="mechanism")
+        classes = getattr(own_mechanism.Code.of(mechanism).found, "num_classes", 2) if kind.key == kinds.OWN else 2
+        settings = config.Mechanism(target_epsilon=1.0 if epsilon is None else float(epsilon))
+        created = central_mechanisms.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
+        at |= {"size": cluster_size, "trials": trials, "seed": seed, "progress": progress, "on_rounds": on_rounds}
+        return _audited(stated_audit.audit_stated(created, honest=honest, **at) | {"claim": kind.claim})
+    if epsilon is not None:
+        raise ConfigurationError(f"{epsilon} given; this mechanism takes only a flip probability", field="epsilon")
     drawn = counting(trials, progress, on_rounds)
-    if mechanism == "masked_counts":
-        if engine != "population" or flip_probability is not None:
-            raise ConfigurationError("masked_counts takes no engine and no flip probability", field="mechanism")
-        planned = MaskedCounts.calibrated(num_classes=2, epsilon=1.0 if epsilon is None else epsilon)
-        draw = _noisy_counts(planned, size=cluster_size, honest=honest, seed=seed, drawn=drawn)
-        bound = audit_count(draw, trials=trials, delta=delta or 0.0, confidence=confidence)
-        failed = ("epsilon",) if bound.epsilon_lower > planned.epsilon else ()
-        verdict = "fail" if failed else "pass"
-        record: dict[str, Any] = dict(
-            asdict(bound), conformance={}, threshold=1 - confidence, failed=failed, verdict=verdict
-        )
-        return _audited(dict(record, epsilon=planned.epsilon))
-    for name, value in (("epsilon", epsilon), ("honest", honest)):
-        if value is not None:
-            raise ConfigurationError(f"{value} given; only the mechanism masked_counts takes it", field=name)
     resampling: Callable[..., Any] = functools.partial(
         audit_cluster, size=cluster_size, trials=trials, steps=steps, seed=seed, drawn=drawn, progress=progress, **at
     )
-    if mechanism is not None:
+    if isinstance(chosen, own_mechanism.Code):
         if engine != "population":
             raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")
-        return _of_mechanism(mechanism, cluster_size, trials, flip_probability, seed, at, resampling)
+        return _of_mechanism(chosen, cluster_size, trials, flip_probability, seed, at, resampling)
     flip = _FLIP if flip_probability is None else check_flip_probability(flip_probability)
     if engine == "population":
         if peers is not None:
@@ -184,29 +185,8 @@ def audit(
     return _audited(resampling(network, flip=flip)[1])
 
 
-def _noisy_counts(
-    mechanism: MaskedCounts, *, size: int, honest: int | None, seed: int, drawn: Callable[[int], None]
-) -> Callable[[int, int], npt.NDArray[np.int64]]:
-    """Returns a function that adds the noise of the honest members to a true count, as peers draw it."""
-    group, numbers = mechanism.group(size), itertools.count()
-    members = group.honest if honest is None else honest
-    if not 1 <= members <= size:
-        raise ConfigurationError(f"{members} given; it must be from 1 to {size}", field="honest")
-
-    def draw(true: int, rounds: int) -> npt.NDArray[np.int64]:
-        number, total = next(numbers), np.full(rounds, true)
-        for member in range(members):
-            total += mechanism.vector(
-                0, row=0, length=rounds, group=group, words=ShareWords(seed, number, first=member)
-            )
-        drawn(rounds)
-        return total
-
-    return draw
-
-
 def _of_mechanism(
-    mechanism: Mechanism | str,
+    code: own_mechanism.Code,
     cluster_size: int,
     trials: int,
     flip: float | None,
@@ -215,13 +195,12 @@ def _of_mechanism(
     resampling: Callable[..., Any],
 ) -> Audited:
     """Runs the basic checks on a user's mechanism, then audits it, as resampling if it has a flip probability."""
-    name = mechanism if isinstance(mechanism, str) else type(mechanism).__name__
-    with own_mechanism.blaming(name):
-        own = own_mechanism.load(mechanism, flip_probability=flip) if isinstance(mechanism, str) else mechanism
+    with own_mechanism.blaming(code):
+        own = own_mechanism.load(code, flip_probability=flip)
         claimed = getattr(own, "flip_probability", None)
         if flip is not None and claimed != flip:
             raise ConfigurationError(
-                f"{flip} given, but the flip probability of {name} is {claimed}", field="flip_probability"
+                f"{flip} given, but the flip probability of {code} is {claimed}", field="flip_probability"
             )
         checked = contract.check(
             own,
@@ -244,7 +223,7 @@ def _of_mechanism(
             record |= {name: getattr(bound, name) for name in ("epsilon_lower", "confidence", "delta")}
     if checked.broken:
         record |= {"verdict": "fail", "failed": sorted({*record["failed"], *checked.broken})}
-    return _audited({**record, "contract": checked.clauses})
+    return _audited({**record, "contract": checked.clauses, "claim": kinds.CLAIMED.format(code.name)})
 
 
 def _audited(record: dict[str, Any]) -> Audited:

@@ -23,7 +23,7 @@ from p2p_labeldp.engines.peer_source import PEERS
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import own_table
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.studies import array_warnings, comparing, measuring
+from p2p_labeldp.studies import array_warnings, comparing, measuring, own_mechanism
 from p2p_labeldp.studies.accountant import Accountant
 from p2p_labeldp.studies.arguments import Default, overrides_of, own_errors
 from p2p_labeldp.studies.chosen_data import chosen_data, with_settings
@@ -239,7 +239,7 @@ def measure(
     steps: int = STEPS,
     engine: str = "population",
     peers: int | None = None,
-    mechanism: str | None = None,
+    mechanism: str | object | None = None,
     settings: Mapping[str, Any] | None = None,
     jobs: int = 1,
     out: str | Path | None = None,
@@ -259,16 +259,17 @@ def measure(
         steps: Length of umbrella sampling; 0 turns it off.
         engine: ``population`` (arrays), or real peers: ``virtual`` (an in-memory network) or ``processes``.
         peers: Number of real peers in each round. Default: 256.
-        mechanism: A mechanism of your own in place of an engine, as ``FILE.py:NAME`` or ``MODULE:NAME``.
+        mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
         settings: Values of the configuration by their keys: ``{"data.peers": 200}``.
         jobs: Number of sizes that are measured at the same time, each in a process.
-        out: Directory for rows, table and figure, from which an interrupted call continues. Not with ``X``.
+        out: Directory for rows, table and figure, from which an interrupted call continues. Not with ``X``, or a
+            class or object as ``mechanism``.
 
     Raises:
         ConfigurationError: The data are not understood, have more than two classes, or a number is out of range.
     """
-    if out is not None and X is not None:
-        raise ConfigurationError("given with X, but saved rows cannot tell arrays apart; leave it out", field="out")
+    if out is not None and (X is not None or not isinstance(mechanism, str | None)):
+        raise ConfigurationError("given, but saved rows cannot tell arrays or objects apart; leave it out", field="out")
     if peers is not None and engine == "population":
         raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
     named = None if X is not None and data == "breast-cancer" else data
@@ -311,6 +312,7 @@ def compare(
     model: str = "logistic_regression",
     trials: int = comparing.TRIALS,
     seed: Seed = None,
+    mechanism: str | object | None = None,
 ) -> Comparison:
     """Returns the accuracy of all mechanisms at one epsilon. READS THE TRUE LABELS of all rows, many times.
 
@@ -327,6 +329,7 @@ def compare(
         model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
+        mechanism: Your own class or object, which gets the row ``own``.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -345,4 +348,5 @@ def compare(
         seed=number,
     )
     array_warnings.warn(array_warnings.about_table(table or own_table(config)))
-    return comparing.compare(config, seed=number, trials=trials, table=table)
+    kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
+    return comparing.compare(config, seed=number, trials=trials, table=table, kind=kind)

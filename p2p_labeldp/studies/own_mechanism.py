@@ -170,6 +170,18 @@ def kind_of(given: Any) -> Kind:
     )
 
 
+def audited(given: Any) -> Kind | Code:
+    """Returns the ``Kind`` of the mechanism to audit, or the ``Code`` of a user's mechanism with ``sample``."""
+    if not isinstance(given, str) or ":" in given:
+        code = given = Code.of(given)
+        if hasattr(code.found, "sample") or not code.releases:
+            return code
+    kind = kind_of(given)
+    if kind.create is None and kind.key != kinds.RESAMPLING:
+        raise ConfigurationError(f"{kind.key!r} given; it needs features, which an audit does not have", field=FIELD)
+    return kind
+
+
 def load(reference: str | Code, *, flip_probability: float | None = None) -> Mechanism:
     """Returns the mechanism with ``sample`` that ``reference`` names.
 

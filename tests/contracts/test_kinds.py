@@ -11,7 +11,18 @@ import sys
 import numpy as np
 import pytest
 
-from p2p_labeldp import Accountant, LabelDPClassifier, config, experiment, mechanisms, release_labels, simulate
+from p2p_labeldp import (
+    Accountant,
+    LabelDPClassifier,
+    audit,
+    compare,
+    config,
+    experiment,
+    measure,
+    mechanisms,
+    release_labels,
+    simulate,
+)
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError
 from p2p_labeldp.mechanisms import kinds
@@ -19,9 +30,12 @@ from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results import central_mechanisms
-from p2p_labeldp.studies import comparing, own_mechanism
+from p2p_labeldp.studies import measuring, own_mechanism
 
-pytestmark = pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning")
+pytestmark = [
+    pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning"),
+    pytest.mark.usefixtures("without_figure_files"),
+]
 
 NEW_FILE = """
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -81,6 +95,8 @@ CLAIM = "claimed by Mine, not proved"
 KEYS = [*kinds.table(), "new"]
 SMALL = ["--set", "data.peers=60", "--set", "clusters.count=2", "--quiet"]
 RUN = ["run", "--engine", "population", *SMALL]
+AUDIT = ["audit", "--cluster-size", "4", "--trials", "100", "--steps", "0", "--json"]
+MEASURE = ["measure", "--sizes", "8", "--trials", "100", "--steps", "0", "--out", "rows", "--json", *SMALL]
 _rng = np.random.default_rng(0)
 Y = _rng.integers(0, 2, 80)
 X = _rng.normal(size=(80, 3)) + Y[:, None]
@@ -106,6 +122,7 @@ def _mine(tmp_path, monkeypatch):
     (tmp_path / "work").mkdir()
     (tmp_path / "work" / "mine.py").write_text(MINE)
     monkeypatch.chdir(tmp_path / "work")
+    monkeypatch.setattr("p2p_labeldp.studies.measuring.one_size.ACCURACY_ROUNDS", 1)
 
 
 def printed(capsys, *words, status=0):
@@ -136,6 +153,15 @@ def test_each_mechanism_of_the_table_works_at_each_entry_point(key, add_file, ca
     assert "not proved" not in page
     if not kind.by_peers:
         assert "--engine population" in printed(capsys, "run", "--engine", "virtual", "--mechanism", key, status=2)
+    if key == "masked_feature_sums":
+        assert "it needs features" in printed(capsys, *AUDIT, "--mechanism", key, status=2)
+        assert "it needs features" in printed(capsys, *MEASURE, "--mechanism", key, status=2)
+    else:
+        audited = json.loads(printed(capsys, *AUDIT, "--mechanism", key))
+        [row] = json.loads(printed(capsys, *MEASURE, "--mechanism", key))["rows"]
+        assert [(found["verdict"], found["claim"]) for found in (audited, row)] == [("pass", None)] * 2
+        assert float(row["epsilon"]) == epsilon
+        assert (row["flip_probability"] is None) == (key != "resampling")
     if key == "none":
         with pytest.raises(ConfigurationError, match="mechanism: 'none' given"):
             release_labels(X, Y, mechanism=key)
@@ -162,10 +188,9 @@ def test_a_comparison_has_the_table_a_new_file_and_a_users_class(add_file, capsy
 
 def test_a_comparison_leaves_out_feature_sums_that_cannot_run(monkeypatch):
     monkeypatch.setattr("p2p_labeldp.mechanisms.masked_feature_sums.MAX_NUMBERS", 2)
-    kind = own_mechanism.kind_of(ClusterRR.calibrated(num_classes=3, epsilon=1, floor=0.1))
-    found = comparing.compare(config.load("iris"), trials=2, seed=0, kind=kind)
+    found = compare(X=X, y=Y, trials=2, seed=0, mechanism=ClusterRR.calibrated(num_classes=2, epsilon=1, floor=0.1))
     assert "masked_feature_sums" not in [row.key for row in found.rows]
-    assert found.left_out[0].startswith("masked feature sums: features: 4 given")
+    assert found.left_out[0].startswith("masked feature sums: features: 3 given")
     assert (found.rows[-3].key, found.rows[-3].trusted) == ("own", "a curator")
 
 
@@ -228,6 +253,31 @@ def test_a_faulty_mechanism_is_refused_in_one_line(capsys, name, line):
     assert line in printed(capsys, *RUN, "--mechanism", f"mine.py:{name}", status=2)
 
 
+@pytest.mark.parametrize(("name", "verdict"), [("Mine", "pass"), ("Spends", "fail")])
+def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdict):
+    for command in (AUDIT, MEASURE):
+        words = [word for word in command if word != "--json"]
+        shown = printed(capsys, *words, "--trials", "1000", "--mechanism", f"mine.py:{name}")
+        assert f" {verdict}" in shown
+        assert ("the stated epsilon 1.000 does not hold" in shown) == (verdict == "fail")
+        assert f"claimed by {name}, not proved" in shown
+        assert "only the released labels of one cluster" in " ".join(shown.split())
+    audited = audit(mechanism=own(name), cluster_size=2, trials=1000, epsilon=0.5)
+    [row] = measure(mechanism=own(name)(num_classes=2, epsilon=0.5), sizes=[2], trials=1000).rows
+    assert [(found.epsilon, found.verdict) for found in (audited, row)] == [(0.5, verdict)] * 2
+
+
+def test_an_object_is_audited_with_its_own_classes():
+    found = audit(mechanism=UniformRR.calibrated(num_classes=3, epsilon=2.0), cluster_size=1, trials=400)
+    assert 0.5 < found.epsilon_lower < found.epsilon
+    assert "claimed by UniformRR, not proved" in repr(found)
+
+
+@pytest.mark.parametrize("command", [AUDIT, MEASURE, ["compare", "--trials", "2", *SMALL]], ids=lambda words: words[0])
+def test_labels_out_of_range_are_refused_in_one_line(capsys, command):
+    assert "they must be from 0 to 1" in printed(capsys, *command, "--mechanism", "mine.py:OutOfRange", status=2)
+
+
 def test_peers_do_not_run_a_users_mechanism(capsys):
     assert "--engine population" in printed(capsys, "run", "--mechanism", "mine.py:Mine", status=2)
 
@@ -267,7 +317,10 @@ def test_a_users_mechanism_gets_copies_and_only_its_labels_come_out():
 
 
 def test_a_pickled_mechanism_needs_no_file(tmp_path):
-    sent = pickle.dumps(own_mechanism.kind_of("mine.py:Mine"))
+    question = measuring.Question(config=config.load("breast-cancer"), mechanism="mine.py:Mine", trials=10)
+    sent = pickle.dumps((own_mechanism.kind_of("mine.py:Mine"), question))
     (tmp_path / "work" / "mine.py").unlink()
     own_mechanism._module.cache_clear()
-    assert pickle.loads(sent).create(num_classes=2, epsilon=0.5).epsilon == 0.5
+    kind, question = pickle.loads(sent)
+    assert kind.create(num_classes=2, epsilon=0.5).epsilon == 0.5
+    assert measuring.measure(question, 1000).claim == CLAIM

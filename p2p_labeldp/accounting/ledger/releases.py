@@ -105,7 +105,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
     """Number of independent releases."""
     with_members: float | None = None
     """Epsilon of one release against the learner with any number of members; None if it is ``level``."""
-    claim: str = ""
+    claim: str | None = None
     """For a user's mechanism, words that say whose unproved claim ``level`` is."""
     curator: bool = False
     """Whether a curator sees the true labels."""

@@ -23,7 +23,7 @@ from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.results import central_mechanisms, round_guarantees
-from p2p_labeldp.results.result import CLAIMED, ClusterResult, Noisy
+from p2p_labeldp.results.result import ClusterResult, Noisy
 from p2p_labeldp.studies.comparing import methods
 from p2p_labeldp.studies.comparing.confidence_interval import interval
 from p2p_labeldp.studies.comparing.row import Compared, Comparison
@@ -77,7 +77,7 @@ def compare(
     """
     epsilon = check(config, seed=seed, trials=trials)
     public = experiment.PUBLIC_SEED if seed is None else seed
-    compared = [*([kind] if kind is not None and kind.key == kinds.OWN else []), *kinds.table().values()]
+    compared = [*([kind] if kind is not None and kind.claim else []), *kinds.table().values()]
     tallies: dict[str, _Tally] = defaultdict(_Tally)
     sizes: set[int] = set()
     seeds = [None if seed is None else seed + number for number in range(trials)]
@@ -192,7 +192,7 @@ def _trainer_rng(seed: int | None) -> np.random.Generator:
 
 def _row(method: Kind, tally: _Tally, held_out: int, trained_on: int) -> Compared:
     low, high = interval(tally.accuracies, held_out=held_out, trained_on=trained_on)
-    claim = f"{CLAIMED.format(method.name)}: " if method.key == kinds.OWN else ""
+    claim = f"{method.claim}: " if method.claim else ""
     if claim and math.isfinite(tally.local_epsilon):  # it claims to need no curator
         method = dataclasses.replace(method, trusted="nobody", against="everybody")
     sentence = explanations.guarantee(tally.epsilon, tally.delta, against=method.against, neighbours=method.neighbours)

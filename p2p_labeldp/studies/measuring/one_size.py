@@ -7,9 +7,10 @@ Each size has its own round numbers or seeds, so sizes share no random choices.
 from __future__ import annotations
 
 import dataclasses
+import math
 from collections.abc import Callable
 from contextlib import nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import msgspec
@@ -32,11 +33,15 @@ from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines.peer_source import MAX_PEERS, PEERS, NetworkSource, unwatched
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, largest_flip, local_epsilon
 from p2p_labeldp.results import central_mechanisms
-from p2p_labeldp.studies.measuring import own_mechanism
+from p2p_labeldp.studies import own_mechanism
+from p2p_labeldp.studies.measuring import stated_audit
 from p2p_labeldp.studies.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, audit_cluster, silent
 from p2p_labeldp.studies.measuring.row import Row
+from p2p_labeldp.studies.own_mechanism import Code
 
 POPULATION = "population"
 TRIALS = 1_000_000
@@ -53,13 +58,13 @@ class Question:
         config: Configuration with the data, the model, and the flip probability or target epsilon. Its cluster settings
             are ignored.
         trials: Number of audited rounds of a cluster. Default: ``TRIALS``; with the engines ``virtual`` and
-            ``processes``, as many clusters as fit into one round.
+            ``processes``, as many clusters as fit into one round; for other mechanisms than resampling, 20,000.
         seed: Seed of all random choices.
         confidence: Confidence of each lower bound and interval.
         accuracy: Whether to measure the accuracy too.
         engine: Engine that runs the audited rounds.
         peers: Largest number of peers in one round of these two engines.
-        mechanism: A user's mechanism in place of an engine, as ``module:object`` or ``file.py:object``.
+        mechanism: A key in place of ``mechanism.kind``, or a user's class, object, ``module:name`` or ``file.py:name``.
         table: A user's table, in place of the configuration's data.
         steps: Length of umbrella sampling; 0 turns it off. Real peers do not need it.
 
@@ -74,16 +79,25 @@ class Question:
     accuracy: bool = True
     engine: str = POPULATION
     peers: int = PEERS
-    mechanism: str | None = None
+    mechanism: str | object | None = None
     table: UserTable | None = None
     steps: int = STEPS
+    code: Code | None = field(init=False, default=None, repr=False)
+    """A user's mechanism, with the text of its file for other processes."""
+    kind: Kind | None = field(init=False, default=None, repr=False)
+    """The mechanism, unless it is resampling or has ``sample``."""
+    resamples: bool = field(init=False, default=True, repr=False)
+    """Whether it is resampling or a user's variant of it. Any other mechanism gets only a lower bound."""
 
     def __post_init__(self) -> None:
         self.config.conditions.refuse()
-        if self.config.mechanism.kind != central_mechanisms.RESAMPLING:
-            raise ConfigurationError(
-                f"{self.config.mechanism.kind!r} given; only 'resampling' can be measured", field="mechanism.kind"
-            )
+        given = self.config.mechanism.kind if self.mechanism is None else self.mechanism
+        if not isinstance(given, str) or ":" in given:
+            given = Code.of(given)
+            object.__setattr__(self, "code", given)
+        if isinstance(chosen := own_mechanism.audited(given), Kind):
+            object.__setattr__(self, "config", experiment.with_kind(self.config, chosen))
+            object.__setattr__(self, "kind", None if chosen.key == kinds.RESAMPLING else chosen)
         if self.config.exchange.kind == PERMUTE:
             raise ConfigurationError(
                 f"{PERMUTE!r} given; only 'resample' can be measured; its results also show the epsilon of a shuffler",
@@ -104,12 +118,18 @@ class Question:
             check_count(self.trials, "trials", least=2)
         check_steps(self.steps)
         check_engine(self.engine)
-        if self.mechanism is not None:
-            if self.engine != POPULATION:
+        if (self.code or self.kind) and self.engine != POPULATION:
+            raise ConfigurationError(f"{self.engine!r} given; this mechanism needs no engine", field="engine")
+        if self.kind is not None:
+            central_mechanisms.of_labels(self.kind, self.config.mechanism, classes)
+            object.__setattr__(self, "resamples", False)
+        elif self.code is not None:
+            own = own_mechanism.load(self.code, flip_probability=0.25)
+            if own.classes != classes:
                 raise ConfigurationError(
-                    f"{self.engine!r} given; a mechanism of your own needs no engine", field="engine"
+                    f"{self.code} has {own.classes} classes; use the audit command", field="mechanism"
                 )
-            own_mechanism.load_flipping(self.mechanism, flip_probability=0.25)
+            object.__setattr__(self, "resamples", own_mechanism.flips(own))
         elif self.engine != POPULATION:
             self.network(2, 0.25)
         randomness.check_seed(self.seed)
@@ -130,13 +150,13 @@ class Question:
     def trials_at(self, size: int) -> int:
         """Returns how many clusters of this size are audited. Engines with a network round up to fill each round."""
         if self.engine == POPULATION:
-            return TRIALS if self.trials is None else self.trials
+            return self.trials or (TRIALS if self.resamples else stated_audit.TRIALS)
         return self.network(size, 0.25).whole_rounds(max(self.trials or 0, LEAST_TRIALS_OF_PEERS))
 
     @property
     def measured(self) -> tuple[str, int | None, str]:
-        """Identifies what is audited: the engine, its peers per round, and the fingerprint of a user's mechanism."""
-        named = "" if self.mechanism is None else own_mechanism.fingerprint(self.mechanism)
+        """Identifies what is audited: the engine, its peers per round, and any mechanism in its place."""
+        named = own_mechanism.fingerprint(self.code) if self.code else self.kind.key if self.kind else ""
         return self.engine, (None if self.engine == POPULATION else self.peers), named
 
     def check_size(self, size: int) -> int:
@@ -185,42 +205,59 @@ def measure(
         ConfigurationError: The size is out of range, or the configuration is invalid.
         TransportError: The peer processes could not be started.
     """
-    flip, delta = claimed_flip(question, question.check_size(size)), roster_delta(size)
-    with_colluder = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
-    audited, record = _audit(question, size, flip, playing, lambda text: progress(f"size {size}: {text}"))
-    private, non_private, median_size = _accuracy(question, size, flip)
+    question.check_size(size)
+    of_mechanism = _of_resampling if question.resamples else _of_other
+    record = of_mechanism(question, size, playing, lambda text: progress(f"size {size}: {text}"))
+    private, non_private, median_size = _accuracy(question, size, record.get("flip_probability"))
     engine, peers, mechanism = question.measured
-    return Row(
-        cluster_size=size,
-        flip_probability=flip,
-        delta=delta,
-        local_epsilon=local_epsilon(flip),
-        paper_epsilon=published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip),
-        shuffle_epsilon=shuffle.epsilon(cluster_size=size, flip_probability=flip, delta=delta),
-        mate_epsilon=with_colluder.epsilon,
-        mate_delta=with_colluder.delta,
-        trials=question.trials_at(size),
-        counted=audited.trials,
-        engine=engine,
-        peers=peers,
-        mechanism=mechanism,
-        least_p_value=min(audited.conformance.p_values.values()),
-        accuracy=private,
-        accuracy_non_private=non_private,
-        accuracy_cluster_size=median_size,
-        config_hash=config_hash(question.config),
-        seed=question.seed,
-        version=__version__,
-        **{name: record[name] for name in record.keys() & set(Row.__struct_fields__) - {"delta", "trials"}},
-    )
+    record |= {"cluster_size": size, "trials": question.trials_at(size), "engine": engine, "peers": peers}
+    record |= {"accuracy": private, "accuracy_non_private": non_private, "accuracy_cluster_size": median_size}
+    record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
+    record |= {"mechanism": mechanism, "claim": question.code and kinds.CLAIMED.format(question.code.name)}
+    values: dict[str, Any] = {name: record.get(name) for name in Row.__struct_fields__}
+    return Row(**values)
+
+
+def _of_resampling(
+    question: Question, size: int, playing: Callable[[int, int], None], progress: Callable[[str], None]
+) -> dict[str, Any]:
+    flip, delta = claimed_flip(question, size), roster_delta(size)
+    with_colluder = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
+    audited, record = _audit(question, size, flip, playing, progress)
+    return record | {
+        "flip_probability": flip,
+        "delta": delta,
+        "local_epsilon": local_epsilon(flip),
+        "paper_epsilon": published_bounds.paper_epsilon(cluster_size=size, flip_probability=flip),
+        "shuffle_epsilon": shuffle.epsilon(cluster_size=size, flip_probability=flip, delta=delta),
+        "mate_epsilon": with_colluder.epsilon,
+        "mate_delta": with_colluder.delta,
+        "counted": audited.trials,
+        "least_p_value": min(audited.conformance.p_values.values()),
+    }
+
+
+def _of_other(question: Question, size: int, _playing: object, progress: Callable[[str], None]) -> dict[str, Any]:
+    mechanism: Any
+    trials, local = question.trials_at(size), math.inf
+    if question.kind is not None:
+        mechanism = central_mechanisms.of_labels(question.kind, question.config.mechanism, 2)
+        local = central_mechanisms.of_clusters(mechanism, [size])[0].local_epsilon
+    elif question.code is not None:
+        mechanism = own_mechanism.load(question.code)
+    with own_mechanism.blaming(question.code) if question.code else nullcontext():
+        record = stated_audit.audit_stated(
+            mechanism, size=size, trials=trials, seed=question.seed, confidence=question.confidence, progress=progress
+        )
+    return record | {"local_epsilon": local, "counted": trials, "steps": question.steps}
 
 
 def claimed_flip(question: Question, size: int) -> float:
     """Returns the planned flip probability, or the one that a user's mechanism states."""
     planned = planned_flip(question.config, size)
-    if question.mechanism is None:
+    if question.code is None:
         return planned
-    own = own_mechanism.load_flipping(question.mechanism, flip_probability=planned)
+    own = own_mechanism.load_flipping(question.code, flip_probability=planned)
     return check_flip_probability(own.flip_probability)  # type: ignore[attr-defined]  # it flips
 
 
@@ -233,11 +270,11 @@ def _audit(
     question: Question, size: int, flip: float, playing: Callable[[int, int], None], progress: Callable[[str], None]
 ) -> tuple[Audit, dict[str, Any]]:
     code: NetworkSource | OwnMechanism | None = None
-    if question.mechanism is not None:
-        code = own_mechanism.load_flipping(question.mechanism, flip_probability=flip)
+    if question.code is not None:
+        code = own_mechanism.load_flipping(question.code, flip_probability=flip)
     elif question.engine != POPULATION:
         code = dataclasses.replace(question.network(size, flip), playing=playing)
-    with nullcontext() if question.mechanism is None else own_mechanism.blaming(question.mechanism):
+    with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
         return audit_cluster(
             code,
             size=size,
@@ -251,7 +288,7 @@ def _audit(
         )
 
 
-def _accuracy(question: Question, size: int, flip: float) -> tuple[float | None, float | None, float | None]:
+def _accuracy(question: Question, size: int, flip: float | None) -> tuple[float | None, float | None, float | None]:
     """Returns the mean private accuracy, the mean non-private accuracy, and the median cluster size."""
     config = question.config
     if not question.accuracy:
@@ -263,13 +300,15 @@ def _accuracy(question: Question, size: int, flip: float) -> tuple[float | None,
     clustered = msgspec.structs.replace(
         config,
         clusters=Clusters(count=peers // size, minimum_size=size),
-        mechanism=Mechanism(flip_probability=flip),
+        mechanism=config.mechanism if flip is None else Mechanism(flip_probability=flip),
     )
     private, non_private, sizes = [], [], []
     for offset in range(ACCURACY_ROUNDS):
         seed = (question.seed + offset) % 2**64
         release = _release(question, size, flip, seed)
-        found, members = experiment.accuracy(clustered, seed=seed, release=release, table=question.table)
+        found, members = experiment.accuracy(
+            clustered, seed=seed, release=release, table=question.table, kind=question.kind
+        )
         assert found.private is not None
         assert found.non_private is not None
         private.append(found.private)
@@ -278,12 +317,12 @@ def _accuracy(question: Question, size: int, flip: float) -> tuple[float | None,
     return float(np.mean(private)), float(np.mean(non_private)), float(np.median(sizes))
 
 
-def _release(question: Question, size: int, flip: float, seed: int) -> experiment.Release | None:
-    """Returns a function that applies the user's mechanism to one cluster's labels; None without a mechanism."""
-    reference = question.mechanism
-    if reference is None:
+def _release(question: Question, size: int, flip: float | None, seed: int) -> experiment.Release | None:
+    """Returns a function that applies the user's mechanism to one cluster's labels; None without ``sample``."""
+    reference = question.code
+    if reference is None or question.kind is not None:
         return None
-    own = own_mechanism.load_flipping(reference, flip_probability=flip)
+    own = own_mechanism.load(reference, flip_probability=flip)
     rng = np.random.default_rng([seed, size, 1])
 
     def release(labels: Array) -> Array:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import math
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -31,7 +32,11 @@ def figure(rows: Sequence[Row]) -> Any:
         rf"$\varepsilon$ at $\delta = 1/s^2$ against the learner: exact, and measured{computed}"
         f" with {percent(rows[0].confidence)} intervals"
     )
-    return plots.bands_against_size(sorted(map(band, rows), key=lambda one: one.cluster_size), title=title)
+    bands, first = sorted(map(band, rows), key=lambda one: one.cluster_size), rows[0]
+    if first.flip_probability is None:
+        title = rf"$\varepsilon$ at $\delta = {first.delta:g}$: stated, and {percent(first.confidence)} lower bounds"
+    stated = first.claim or (first.mechanism and f"{first.mechanism}, stated") or "resampling, exact"
+    return plots.bands_against_size(bands, title=title, stated=stated)
 
 
 def band(row: Row) -> plots.Band:
@@ -41,7 +46,7 @@ def band(row: Row) -> plots.Band:
         cluster_size=row.cluster_size,
         measured=row.epsilon_lower,
         exact=row.epsilon,
-        shuffle=row.shuffle_epsilon,
+        shuffle=math.nan if row.shuffle_epsilon is None else row.shuffle_epsilon,
         local=row.local_epsilon,
         accuracy=row.accuracy,
         accuracy_non_private=row.accuracy_non_private,

@@ -12,26 +12,30 @@ from p2p_labeldp.results import json_text
 
 
 class Row(msgspec.Struct, frozen=True, kw_only=True):
-    """Results for one cluster size. All epsilons are for one label in one round in which all members answer."""
+    """Results for one cluster size. All epsilons are for one label in one round in which all members answer.
+
+    The texts describe resampling. Another mechanism has the epsilons that it states, and null in the fields
+    that only resampling has. Its ``verdict`` is ``fail`` if ``epsilon_lower`` is above ``epsilon``.
+    """
 
     cluster_size: int
     """Number of members, s."""
-    flip_probability: float
+    flip_probability: float | None
     """Flip probability f, given or planned for this size."""
     delta: float
     """Delta of the guarantees against the learner alone, 1/s^2."""
     local_epsilon: float
     """ln((1 - f)/f): against the learner with everyone, at delta 0."""
-    paper_epsilon: float
+    paper_epsilon: float | None
     """(f s)^(-1/2), the statement of arXiv 2110.02159v1 without its constants: an order of magnitude, no guarantee;
     infinite where nothing is stated."""
     epsilon: float
     """Exact epsilon against the learner alone, at ``delta``."""
-    shuffle_epsilon: float
+    shuffle_epsilon: float | None
     """Exact epsilon of a trusted shuffler with the same flip probability, at ``delta``."""
-    mate_epsilon: float
+    mate_epsilon: float | None
     """Epsilon against the learner with one colluding member, at ``mate_delta``."""
-    mate_delta: float
+    mate_delta: float | None
     """Probability that the colluding member gets the victim's true label, plus ``delta``."""
     epsilon_lower: float
     """Lower bound at ``delta`` that the audit proves from the learner's view."""
@@ -49,10 +53,10 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     peers: int | None
     """Largest number of peers in a round; null for the population engine."""
     mechanism: str
-    """Name and digest of the user's mechanism that was measured in place of an engine; otherwise empty."""
+    """Name and digest of the user's mechanism that was measured in place of an engine; a key; or empty."""
     verdict: str
     """``fail`` if a conformance test failed, or the estimate is far above ``epsilon``; otherwise ``pass``."""
-    least_p_value: float
+    least_p_value: float | None
     """Smallest p-value of the conformance tests."""
     accuracy: float | None
     """Mean accuracy on held-out rows, with flip probability f and clusters of at least s members; null if the data has
@@ -81,6 +85,8 @@ class Row(msgspec.Struct, frozen=True, kw_only=True):
     """What was measured, in words."""
     no_interval: str | None = None
     """The reason, if there is no estimate."""
+    claim: str | None = None
+    """For a user's mechanism, words that say that ``epsilon`` is not proved."""
 
 
 def plain(row: Row) -> dict[str, Any]:

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from p2p_labeldp import measure
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.studies import own_mechanism
@@ -50,6 +51,17 @@ class Response:
 
 class Overclaims(Response):
     epsilon = 0.5
+
+
+class Local:
+    classes, epsilon = 2, 1.0
+
+    def sample(self, labels, rng):
+        return labels ^ (rng.random(labels.shape) < 1 / (1 + np.e))
+
+
+class Triples(Local):
+    epsilon = 1 / 3
 
 
 class Raises(Right):
@@ -173,7 +185,7 @@ def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, 
 @pytest.mark.parametrize(
     ("reference", "line"),
     [
-        ("mine", "'mine' given; module:object or file.py:object is needed"),
+        ("mine", "'mine' given; it must be one of resampling, "),
         (":mine", "':mine' given"),
         ("no_such_module:mine", "no_such_module can't be imported: ModuleNotFoundError: No module named"),
         ("no/such.py:mine", "no/such.py can't be imported: FileNotFoundError"),
@@ -193,7 +205,13 @@ def test_an_invalid_mechanism_is_refused_in_one_line(capsys, mine, reference, li
     assert err.startswith("p2p-labeldp: --mechanism: " + line.replace("{}", path))
 
 
-def test_only_a_resampling_mechanism_can_be_measured(mine):
+@pytest.mark.parametrize(("name", "verdict"), [("Local", "pass"), ("Triples", "fail")])
+def test_any_other_mechanism_is_measured_against_its_stated_guarantee(mine, name, verdict):
+    [row] = measure(mechanism=mine(name), sizes=[16], trials=4000).rows
+    assert (row.verdict, row.flip_probability, row.claim) == (verdict, None, f"claimed by {name}, not proved")
+
+
+def test_only_a_mechanism_with_a_flip_probability_counts_as_resampling(mine):
     with pytest.raises(ConfigurationError, match="use the audit command"):
         own_mechanism.load_flipping(mine("Response"))
     assert own_mechanism.load_flipping(mine("Right")).classes == 2
