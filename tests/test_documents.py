@@ -50,7 +50,7 @@ MINIMUM_BLOCKS = {
 }
 """Minimum number of blocks that run, so that the test fails if it no longer finds them. Pages without commands are not
 listed."""
-PROGRAMS = ("p2p-labeldp", "make", "git", "pip", "docker", "kubectl", "sudo", "build-image", "python")
+PROGRAMS = ("p2p-labeldp", "dask", "make", "git", "pip", "docker", "kubectl", "sudo", "build-image", "python")
 WORDS = ("for", "source")
 TIMEOUT_SECONDS = 1200
 

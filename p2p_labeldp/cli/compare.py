@@ -20,6 +20,7 @@ labels, and what is released.
 
 The options are those of `run`. No setting depends on labels, but the accuracies do: they are computed from the true
 labels of all rows. Only compare on data that you may see, and do not publish the accuracies as private results.
+With --dask, the workers get your table with its labels.
 
 Examples:
 
@@ -52,6 +53,7 @@ def command(
     read: data_source.Read = None,
     sheet: data_source.Sheet = None,
     mechanism: data_source.Mechanism = None,
+    dask: answers.Dask = None,
 ) -> None:
     """Runs ``p2p-labeldp compare``, which ``HELP`` describes."""
     source = data_source.asked(
@@ -89,7 +91,7 @@ def command(
                 typer.echo(f"note: {table_notes.sentence(found, noise=True)}", err=True)
         with progress.long_step("comparing the mechanisms", say=not quiet):  # DP-SGD runs after all trials
             done = comparing.compare(
-                chosen, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say, kind=kind
+                chosen, seed=source.seed, trials=trials, data_directory=data_dir, on_trial=say, kind=kind, dask=dask
             )
     record = comparing.plain(done)
     answers.answer(record, *(() if as_json else comparison_table.compared(record, title=source.title)), as_json=as_json)

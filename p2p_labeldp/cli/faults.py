@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Annotated, TypedDict
 
 import typer
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.cli.output import answers
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.fault_simulation.scenario import ScenarioResult
@@ -56,6 +57,7 @@ def command(
     early_endings: Annotated[
         bool, typer.Option("--early-endings", help="End each phase when all peers are done.")
     ] = False,
+    dask: answers.Dask = None,
 ) -> int:
     """Runs ``p2p-labeldp faults``, which ``HELP`` describes."""
     if not 1 <= scenarios <= MAX_SCENARIOS:
@@ -74,7 +76,7 @@ def command(
     kind = Kind(mechanism=mechanism, early_endings=early_endings)
     if scenarios == 1:
         return _one(seed, faults, kind, only, as_json)
-    return _many(seed, faults, kind, scenarios, as_json)
+    return _many(seed, faults, kind, scenarios, as_json, dask)
 
 
 def _one(seed: int, faults: str, kind: Kind, only: str | None, as_json: bool) -> int:
@@ -118,12 +120,14 @@ def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
     return [*lines, f"sufficient  faults {', '.join(map(str, failure.kept)) or 'none'} of these"]
 
 
-def _many(seed: int, faults: str, kind: Kind, scenarios: int, as_json: bool) -> int:
+def _many(seed: int, faults: str, kind: Kind, scenarios: int, as_json: bool, dask: str | None) -> int:
     import msgspec
 
+    from p2p_labeldp.cli.output import progress
     from p2p_labeldp.engines.fault_simulation import search
 
-    found = search.search(seed, faults, scenarios, **kind)
+    with renaming_field({"dask": "--dask"}), progress.long_step(f"running {scenarios:,} scenarios"):
+        found = search.search(seed, faults, scenarios, dask=dask, **kind)
     if as_json:
         typer.echo(msgspec.json.encode({**msgspec.to_builtins(found), "failed": found.failed}).decode())
     else:

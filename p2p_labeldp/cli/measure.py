@@ -12,6 +12,7 @@ from msgspec.structs import asdict
 
 from p2p_labeldp.cli.options.data_source import Mechanism, Overrides
 from p2p_labeldp.cli.options.measuring import Steps, progress_lines
+from p2p_labeldp.cli.output import answers
 from p2p_labeldp.cli.output.answers import refusing
 from p2p_labeldp.errors import ConfigurationError
 
@@ -116,9 +117,7 @@ def command(
     jobs: Annotated[
         int, typer.Option("--jobs", metavar="N", help="Sizes measured at the same time, each in a process.")
     ] = 1,
-    dask: Annotated[
-        str | None, typer.Option("--dask", metavar="ADDRESS", help="Measure on the workers of this Dask scheduler.")
-    ] = None,
+    dask: answers.Dask = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the rows as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
     steps: Steps = 300_000,
@@ -149,7 +148,7 @@ def command(
         )
         check(question, sizes=wanted, jobs=jobs, dask=dask)
     directory = Path(out)
-    with saved_rows.opened(directory) as rows:
+    with saved_rows.opened(directory) as rows, refusing():
         known = sorted(set(wanted) & set(rows.answers(question)))
         count, done = len(set(wanted)), len(known)
 

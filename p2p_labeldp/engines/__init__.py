@@ -7,6 +7,7 @@ processes/          with a process for each peer
 fault_simulation/   on the same network with injected faults, to check the protocol
 
 ``table`` lists the engines. ``population_source`` and ``peer_source`` run the many rounds that an audit needs.
+``tasks`` spreads work over processes or machines.
 """
 
 from __future__ import annotations

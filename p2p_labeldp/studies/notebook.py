@@ -243,6 +243,7 @@ def measure(
     settings: Mapping[str, Any] | None = None,
     jobs: int = 1,
     out: str | Path | None = None,
+    dask: str | None = None,
 ) -> Measured:
     """Guarantees, measured epsilons and accuracy by cluster size, for two classes. READS THE TRUE LABELS.
 
@@ -264,6 +265,7 @@ def measure(
         jobs: Number of sizes that are measured at the same time, each in a process.
         out: Directory for rows, table and figure, from which an interrupted call continues. Not with ``X``, or a
             class or object as ``mechanism``.
+        dask: Address of a Dask scheduler. Its workers measure, and get the true labels.
 
     Raises:
         ConfigurationError: The data are not understood, have more than two classes, or a number is out of range.
@@ -288,9 +290,9 @@ def measure(
         peers=PEERS if peers is None else peers,
         mechanism=mechanism,
     )
-    measuring.check(question, sizes=list(sizes), jobs=jobs)
+    measuring.check(question, sizes=list(sizes), jobs=jobs, dask=dask)
     with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
-        rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs)
+        rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)
         if out is not None:
             result_files.write(rows, Path(out))
     by_size = {row.cluster_size: row for row in rows}
@@ -313,6 +315,7 @@ def compare(
     trials: int = comparing.TRIALS,
     seed: Seed = None,
     mechanism: str | object | None = None,
+    dask: str | None = None,
 ) -> Comparison:
     """Returns the accuracy of all mechanisms at one epsilon. READS THE TRUE LABELS of all rows, many times.
 
@@ -330,6 +333,7 @@ def compare(
         trials: Number of trials, 2 to 1000, each with other held-out rows.
         seed: A number or a NumPy generator makes the comparison repeatable.
         mechanism: Your own class or object, which gets the row ``own``.
+        dask: Address of a Dask scheduler. Its workers run the trials, and get the true labels.
 
     Raises:
         ConfigurationError: A value is out of range, or the data are not understood.
@@ -349,4 +353,4 @@ def compare(
     )
     array_warnings.warn(array_warnings.about_table(table or own_table(config)))
     kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
-    return comparing.compare(config, seed=number, trials=trials, table=table, kind=kind)
+    return comparing.compare(config, seed=number, trials=trials, table=table, kind=kind, dask=dask)

@@ -16,6 +16,9 @@ if TYPE_CHECKING:
     from rich.console import RenderableType
 
 Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
+Dask = Annotated[
+    str | None, typer.Option("--dask", metavar="ADDRESS", help="Work on the workers of this Dask scheduler.")
+]
 
 _SAME_NAME = (
     *("alpha", "attack", "calibration", "colluders", "confidence", "delta", "dask", "dimension", "engine", "epsilon"),

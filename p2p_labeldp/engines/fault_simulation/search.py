@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+import itertools
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
+from contextlib import closing
 from dataclasses import replace
+from functools import partial
 
 import msgspec
 
 from p2p_labeldp.auditing import invariants
+from p2p_labeldp.engines import tasks
 from p2p_labeldp.engines.fault_simulation import scenario, sum_scenario
 from p2p_labeldp.engines.fault_simulation.scenario import Scenario, ScenarioResult
 from p2p_labeldp.engines.fault_simulation.scenario_run import ScenarioRun
 from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.errors import ConfigurationError
+
+SCENARIOS_A_TASK = 50  # on Dask; about a second of work
 
 
 class Failure(msgspec.Struct, frozen=True, kw_only=True):
@@ -102,6 +108,7 @@ def search(
     watch: Callable[[ScenarioResult], None] = lambda _: None,
     mechanism: str = "resampling",
     early_endings: bool = False,
+    dask: str | None = None,
 ) -> Summary:
     """Runs the scenarios of ``count`` consecutive seeds.
 
@@ -113,25 +120,28 @@ def search(
         watch: Gets the result of each scenario.
         mechanism: ``resampling`` or ``masked_counts``.
         early_endings: Whether phases can end before their deadlines.
+        dask: Address of a Dask scheduler, whose workers run the scenarios. The summary is the same.
     """
     outcomes = Counter[str]()
     shifts: dict[int, dict[int, int]] = defaultdict(Counter)
     failures: list[Failure] = []
     messages = reports = finished = 0
-    for seed in range(first_seed, first_seed + count):
-        drawn = draw(seed, preset, mechanism=mechanism, early_endings=early_endings)
-        verdict = play(drawn)
-        watch(verdict)
-        finished += 1
-        messages += verdict.messages
-        reports += verdict.reports
-        outcomes.update(verdict.outcomes)
-        for size, shift in verdict.shifts:
-            shifts[size][shift] += 1
-        if verdict.broken:
-            failures.append(failure(drawn, verdict))
-            if len(failures) >= enough:
-                break
+    kind = partial(draw, preset=preset, mechanism=mechanism, early_endings=early_endings)
+    seeds, step = range(first_seed, first_seed + count), 1 if dask is None else SCENARIOS_A_TASK
+    parts = [seeds[start : start + step] for start in range(0, count, step)]
+    with closing(tasks.results(partial(_play_all, kind), parts, dask=dask, ordered=True)) as played:
+        for verdict in itertools.chain.from_iterable(played):
+            watch(verdict)
+            finished += 1
+            messages += verdict.messages
+            reports += verdict.reports
+            outcomes.update(verdict.outcomes)
+            for size, shift in verdict.shifts:
+                shifts[size][shift] += 1
+            if verdict.broken:
+                failures.append(failure(kind(verdict.seed), verdict))
+                if len(failures) >= enough:
+                    break
     return Summary(
         first_seed=first_seed,
         preset=preset,
@@ -143,6 +153,10 @@ def search(
         mate_p_value=invariants.mate_p_value(shifts),
         failures=failures,
     )
+
+
+def _play_all(kind: Callable[[int], Scenario], seeds: range) -> list[ScenarioResult]:
+    return [play(kind(seed)) for seed in seeds]
 
 
 def failure(drawn: Scenario, verdict: ScenarioResult) -> Failure:

@@ -5,9 +5,11 @@ from __future__ import annotations
 import dataclasses
 import math
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from statistics import fmean
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -16,8 +18,10 @@ from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.datasets.split import require_held_out
 from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import Prepared, run_round, training
+from p2p_labeldp.learning.dp_sgd import DPSGD
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.randomness import Stream
@@ -44,10 +48,37 @@ class _Tally:
     refusal: str = ""
 
     def add(self, accuracy: float, epsilon: float, delta: float, local_epsilon: float) -> None:
-        self.accuracies.append(accuracy)
-        self.epsilon = max(self.epsilon, epsilon)
-        self.delta = max(self.delta, delta)
-        self.local_epsilon = max(self.local_epsilon, local_epsilon)
+        self.extend(_Tally([accuracy], epsilon, delta, local_epsilon))
+
+    def extend(self, other: _Tally) -> None:
+        self.accuracies += other.accuracies
+        self.epsilon = max(self.epsilon, other.epsilon)
+        self.delta = max(self.delta, other.delta)
+        self.local_epsilon = max(self.local_epsilon, other.local_epsilon)
+        self.refusal = other.refusal or self.refusal
+
+
+class _Data(NamedTuple):
+    """The data of a comparison, from which each trial draws its own held-out rows."""
+
+    config: Config
+    seed: int | None
+    table: UserTable | None
+    directory: str | None
+
+    def of_trial(self, number: int) -> dict[str, Any]:
+        """Returns the keywords of ``experiment.prepare`` and ``experiment.split_of`` for one trial."""
+        seed = None if self.seed is None else self.seed + number
+        public_seed = experiment.PUBLIC_SEED + number if seed is None else seed
+        return {"seed": seed, "public_seed": public_seed, "table": self.table, "data_directory": self.directory}
+
+
+class _Trial(NamedTuple):
+    tallies: dict[str, _Tally]
+    sizes: list[int]
+    trained_on: int
+    held_out: int
+    classes: tuple[str, ...]
 
 
 def compare(
@@ -59,6 +90,7 @@ def compare(
     table: UserTable | None = None,
     on_trial: Callable[[int], None] = lambda number: None,
     kind: Kind | None = None,
+    dask: str | None = None,
 ) -> Comparison:
     """Runs every mechanism on the configured data at the target epsilon. This reads the true labels.
 
@@ -69,41 +101,30 @@ def compare(
         trials: Number of trials, 2 to 1000.
         data_directory: Directory with the files of image data sets.
         table: A user's table, in place of the configuration's data.
-        on_trial: Called with the number of each trial, from 1, after its data are prepared and checked.
+        on_trial: Called with the number of each trial, from 1, when it has run.
         kind: A user's mechanism, which gets the row ``own``. Those of the table have their rows anyway.
+        dask: Address of a Dask scheduler, whose workers run the trials. They get a user's table, with its labels.
 
     Raises:
         ConfigurationError: The settings are invalid for one of the mechanisms.
     """
     epsilon = check(config, seed=seed, trials=trials)
-    public = experiment.PUBLIC_SEED if seed is None else seed
-    compared = [*([kind] if kind is not None and kind.claim else []), *kinds.table().values()]
+    table = experiment.own_table(config) if table is None and dask is not None else table  # workers lack its file
+    data = _Data(config, seed, table, data_directory)
+    own = [kind] if kind is not None and kind.claim else []
     tallies: dict[str, _Tally] = defaultdict(_Tally)
     sizes: set[int] = set()
-    seeds = [None if seed is None else seed + number for number in range(trials)]
-    for number, own in enumerate(seeds):
-        trial = experiment.prepare(
-            config,
-            engine="population",
-            seed=own,
-            public_seed=public + number,
-            table=table,
-            data_directory=data_directory,
-        )
-        require_held_out(trial.split, by="a comparison")
+    for number, trial in enumerate(tasks.results(partial(_trial, data, own), range(trials), dask=dask, ordered=True)):
         on_trial(number + 1)
-        sizes.update(trial.sizes.tolist())
-        _run_all(trial, compared, tallies)
-    delta = methods.central_delta(tallies[kinds.RESAMPLING].delta, len(trial.split.train_labels))
+        sizes.update(trial.sizes)
+        for key, tally in trial.tallies.items():
+            tallies[key].extend(tally)
+    trained_on, held_out, compared = trial.trained_on, trial.held_out, [*own, *kinds.table().values()]
+    delta = methods.central_delta(tallies[kinds.RESAMPLING].delta, trained_on)
     trainer = methods.trainer(epsilon=epsilon, delta=delta)
     spent = methods.trainers_epsilon(trainer, delta)
-    for number, own in enumerate(seeds):  # read again, since the data of all trials may not fit into memory at once
-        split = experiment.split_of(
-            config, seed=own, public_seed=public + number, table=table, data_directory=data_directory
-        )
-        accuracy = methods.measured(trainer, split, _trainer_rng(own))
+    for accuracy in tasks.results(partial(_trained, data, trainer), range(trials), dask=dask, ordered=True):
         tallies[methods.DP_SGD.key].add(accuracy, spent, delta, math.inf)
-    trained_on, held_out = len(trial.split.train_labels), len(trial.split.test_labels)
     rows = sorted([*compared, methods.DP_SGD, methods.MAJORITY], key=lambda one: one.order)
     return Comparison(
         rows=tuple(_row(one, tallies[one.key], held_out, trained_on) for one in rows if not tallies[one.key].refusal),
@@ -111,7 +132,7 @@ def compare(
         epsilon=epsilon,
         trained_on=trained_on,
         held_out=held_out,
-        classes=trial.split.label_space.classes,
+        classes=trial.classes,
         cluster_sizes=(min(sizes), max(sizes)),
         trials=trials,
         seed=seed,
@@ -141,9 +162,12 @@ def check(config: Config, *, seed: int | None, trials: int) -> float:
     return config.mechanism.target_epsilon
 
 
-def _run_all(trial: Prepared, compared: Sequence[Kind], tallies: Mapping[str, _Tally]) -> None:
+def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
     """Runs one trial of all mechanisms except DP-SGD, whose delta depends on the clusters of all trials."""
-    classes, sizes = len(trial.split.label_space), trial.sizes.tolist()
+    trial = experiment.prepare(data.config, engine="population", **data.of_trial(number))
+    require_held_out(split := trial.split, by="a comparison")
+    compared, classes, sizes = [*own, *kinds.table().values()], len(split.label_space), trial.sizes.tolist()
+    tallies: dict[str, _Tally] = defaultdict(_Tally)
     result = run_round.play(trial, run_round.Silence())
     guarantees = round_guarantees.of_clusters(result.rosters, trial.config, classes)
     tallies[kinds.RESAMPLING].add(_accuracy(trial, result.noisy), *_worst(guarantees))
@@ -161,6 +185,13 @@ def _run_all(trial: Prepared, compared: Sequence[Kind], tallies: Mapping[str, _T
         tallies[kind.key].add(_accuracy(released, noisy), *_worst(guarantees))
     for kind, accuracy in zip((no_privacy.KIND, methods.MAJORITY), training.yardsticks(trial), strict=True):
         tallies[kind.key].add(accuracy, math.inf, 0.0, math.inf)
+    return _Trial(tallies, sizes, len(split.train_labels), len(split.test_labels), split.label_space.classes)
+
+
+def _trained(data: _Data, trainer: DPSGD, number: int) -> float:
+    """Returns the accuracy of DP-SGD. The data are read again, since those of all trials may not fit into memory."""
+    options = data.of_trial(number)
+    return methods.measured(trainer, experiment.split_of(data.config, **options), _trainer_rng(options["seed"]))
 
 
 def _accuracy(prepared: Prepared, noisy: Noisy) -> float:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
-from typing import Any
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from functools import partial
 
 from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.engines import tasks
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.studies.measuring.one_size import Question, measure
@@ -25,13 +26,13 @@ def check(question: Question, *, sizes: Sequence[int], jobs: int = 1, dask: str 
     if not wanted:
         raise ConfigurationError("none given; at least one is needed", field="sizes")
     check_count(jobs, "jobs")
-    if question.engine == "processes" and (jobs > 1 or dask is not None):
+    if question.engine == "processes" and jobs > 1:
         raise ConfigurationError(
             "--engine processes runs one round at a time, because its peers share this machine; leave this option out",
-            field="jobs" if dask is None else "dask",
+            field="jobs",
         )
     if dask is not None:
-        _dask_client(dask)
+        tasks.import_dask(dask)
     return wanted
 
 
@@ -66,51 +67,11 @@ def sweep(
     wanted = check(question, sizes=sizes, jobs=jobs, dask=dask)
     known = kept.answers(question)
     missing = [size for size in reversed(wanted) if size not in known]  # the longest first: no straggler at the end
-    for row in _measured(question, missing, jobs, dask, playing, progress):
-        kept.append(row)
-        on_row(row)
+    here = dask is None and min(jobs, len(missing)) <= 1  # the callbacks cannot go to another process
+    work = (lambda size: measure(question, size, playing, progress)) if here else partial(measure, question)
+    with closing(tasks.results(work, missing, jobs=jobs, dask=dask, ordered=False)) as rows:
+        for row in rows:
+            kept.append(row)
+            on_row(row)
     answers = kept.answers(question)
     return [answers[size] for size in wanted]
-
-
-def _measured(
-    question: Question,
-    sizes: list[int],
-    jobs: int,
-    dask: str | None,
-    playing: Callable[[int, int], None],
-    progress: Callable[[str], None],
-) -> Iterable[Row]:
-    if dask is None and min(jobs, len(sizes)) <= 1:
-        yield from (measure(question, size, playing, progress) for size in sizes)
-        return
-    import joblib
-
-    with _backend(jobs, dask) as count:
-        parallel = joblib.Parallel(n_jobs=count, return_as="generator_unordered", batch_size=1)
-        yield from parallel(joblib.delayed(measure)(question, size) for size in sizes)
-
-
-@contextmanager
-def _backend(jobs: int, dask: str | None) -> Iterator[int]:
-    """Selects joblib's backend, and yields the number of parallel jobs."""
-    import joblib
-
-    if dask is None:
-        # One thread a process: numbers that do not depend on the machine, and no more threads than asked for.
-        with joblib.parallel_config(backend="loky", inner_max_num_threads=1):
-            yield jobs
-        return
-    with _dask_client(dask)(dask) as client, joblib.parallel_config(backend="dask", client=client):
-        yield -1
-
-
-def _dask_client(address: str) -> Any:
-    """Imports and returns Dask's client class."""
-    try:
-        from dask.distributed import Client
-    except ImportError as exc:
-        raise ConfigurationError(
-            f"{address!r} given, and Dask is not installed: pip install 'p2p-labeldp[dask]'", field="dask"
-        ) from exc
-    return Client

@@ -142,10 +142,7 @@ def test_an_impossible_sweep_is_refused_before_anything_is_measured(tmp_path, me
 
 
 def test_a_missing_dask_is_named_in_the_error(tmp_path, measured, monkeypatch):
-    monkeypatch.setitem(sys.modules, "dask", None)
-    monkeypatch.setitem(sys.modules, "dask.distributed", None)
-    with pytest.raises(
-        ConfigurationError, match=r"^dask: .* Dask is not installed: pip install 'p2p-labeldp\[dask\]'$"
-    ):
+    monkeypatch.setitem(sys.modules, "distributed", None)
+    with pytest.raises(ConfigurationError, match=r"^dask: .* not installed; run pip install '\.\[dask\]'"):
         swept(tmp_path, dask="tcp://127.0.0.1:1")
     assert measured == []

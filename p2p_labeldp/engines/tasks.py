@@ -1,0 +1,114 @@
+"""Runs independent tasks in this process, in local worker processes, or on a Dask cluster.
+
+A task is a function of this package with one picklable argument. Its result must not depend on where it runs. So Dask
+can repeat the tasks of a worker that has died.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Generator, Sequence
+from concurrent.futures import CancelledError
+from typing import Any, TypeVar
+
+from p2p_labeldp._version import __version__
+from p2p_labeldp.errors import ConfigurationError, TransportError
+
+Item = TypeVar("Item")
+Result = TypeVar("Result")
+
+CONNECT_SECONDS = 10.0
+
+_log = logging.getLogger(__name__)
+
+
+def results(
+    work: Callable[[Item], Result], items: Sequence[Item], *, jobs: int = 1, dask: str | None = None, ordered: bool
+) -> Generator[Result, None, None]:
+    """Yields ``work(item)`` for each item. Closing the generator cancels the remaining tasks.
+
+    Args:
+        work: A function at the top level of a module, or a ``functools.partial`` of one.
+        items: Arguments of the tasks. Earlier ones start first.
+        jobs: Number of local worker processes. With 1, the tasks run in this process.
+        dask: Address of a Dask scheduler, whose workers run the tasks instead.
+        ordered: Whether results come in the order of ``items``. Otherwise each comes as soon as it is ready.
+
+    Raises:
+        ConfigurationError: Dask is not installed, its scheduler does not answer, or a worker has another version.
+        TransportError: Workers died repeatedly during one task, or the scheduler has gone.
+    """
+    if dask is not None and items:
+        yield from _on_dask(work, items, dask, ordered)
+    elif min(jobs, len(items)) <= 1:
+        yield from map(work, items)
+    else:
+        import joblib
+
+        # One thread a process: numbers that do not depend on the machine, and no more threads than asked for.
+        with joblib.parallel_config(backend="loky", inner_max_num_threads=1):
+            parallel = joblib.Parallel(jobs, return_as="generator" if ordered else "generator_unordered", batch_size=1)
+            yield from parallel(joblib.delayed(work)(item) for item in items)
+
+
+def import_dask(address: str) -> Any:
+    """Returns the module ``distributed``. Raises ``ConfigurationError`` if it is not installed."""
+    try:
+        import distributed
+    except ImportError as exc:
+        remedy = "run pip install '.[dask]' in this project's folder"
+        raise ConfigurationError(f"{address!r} given, but Dask is not installed; {remedy}", field="dask") from exc
+    return distributed
+
+
+def _on_dask(
+    work: Callable[[Item], Result], items: Sequence[Item], address: str, ordered: bool
+) -> Generator[Result, None, None]:
+    distributed = import_dask(address)
+    import cloudpickle as pickle  # it also sends a class that was defined in a notebook
+
+    try:
+        client = distributed.Client(address, timeout=CONNECT_SECONDS, set_as_default=False)
+    except (OSError, ValueError) as exc:
+        remedy = "start one with 'dask scheduler', and give the address that it prints"
+        raise ConfigurationError(f"{address!r} given, but no scheduler answers there; {remedy}", field="dask") from exc
+    with client:
+        if not client.nthreads():
+            _log.warning("the scheduler has no worker yet; waiting for one: dask worker %s", address)
+        run, packed = _runner(), pickle.dumps(work)
+        futures = [
+            client.submit(run, __version__, packed, pickle.dumps(item), pure=False, priority=-number)
+            for number, item in enumerate(items)
+        ]
+        for future in futures if ordered else distributed.as_completed(futures, loop=client.loop):
+            try:
+                found, result = future.result()
+            except distributed.KilledWorker as exc:
+                raise TransportError("Dask's workers died repeatedly during one task; give them more memory") from exc
+            except CancelledError as exc:
+                raise TransportError(f"the scheduler at {address} has gone") from exc
+            if found != __version__:
+                has = f"p2p-labeldp {found}" if found else "no p2p-labeldp"
+                raise ConfigurationError(f"a worker has {has}; install {__version__} on all workers", field="dask")
+            future.release()
+            yield pickle.loads(result)
+
+
+def _runner() -> Callable[[str, bytes, bytes], tuple[str, bytes]]:
+    """Returns the function that a worker calls. It gives the worker's version, and the result if that one is right.
+
+    Dask sends an inner function as code, and the task as bytes. So the scheduler does not need this package.
+    """
+
+    def run(version: str, work: bytes, item: bytes) -> tuple[str, bytes]:
+        import pickle
+
+        try:
+            from p2p_labeldp import __version__ as found
+        except ImportError:
+            found = ""
+        if found != version:
+            return found, b""
+        return found, pickle.dumps(pickle.loads(work)(pickle.loads(item)))  # noqa: S301  sent by the user's client
+
+    return run

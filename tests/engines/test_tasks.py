@@ -1,0 +1,108 @@
+"""A real Dask scheduler with two workers gives the results of a local run, also if one worker is killed."""
+
+import os
+import signal
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+from free_ports import free_ports
+
+import p2p_labeldp
+from p2p_labeldp import config
+from p2p_labeldp.engines import tasks
+from p2p_labeldp.engines.fault_simulation import search
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.studies import comparing, own_mechanism
+from p2p_labeldp.studies.measuring import Question, saved_rows, sweep
+
+distributed = pytest.importorskip("distributed")
+pytestmark = pytest.mark.processes
+
+FLIPPING = config.from_mapping({"data": {"name": "breast-cancer"}, "mechanism": {"flip_probability": 0.1}})
+MINE = """
+class Mine:
+    def __init__(self, *, num_classes, epsilon):
+        self.num_classes, self.epsilon = num_classes, epsilon
+
+    def release(self, labels, clusters, *, count, rng):
+        return [label if rng.random() < 0.6 else 1 - label for label in labels]
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    """Starts a scheduler and two workers by command, in a folder of their own. Returns the address and the workers."""
+    folder, (port,) = tmp_path_factory.mktemp("dask"), free_ports(1)
+    address, local = (
+        f"tcp://127.0.0.1:{port}",
+        ["--host", "127.0.0.1", "--no-dashboard", "--dashboard-address", "127.0.0.1:0"],
+    )
+    environment = {**os.environ, "PYTHONPATH": str(Path(p2p_labeldp.__file__).parents[1]), "TMPDIR": str(folder)}
+    with ExitStack() as stack, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(tasks, "CONNECT_SECONDS", 600.0)
+
+        def start(*words):
+            command = [sys.executable, "-m", "dask", *words, *local]
+            process = subprocess.Popen(command, cwd=folder, env=environment, stderr=subprocess.DEVNULL)
+            stack.callback(stack.enter_context(process).kill)
+            return process
+
+        start("scheduler", "--port", str(port))
+        workers = [start("worker", address, "--no-nanny", "--nthreads", "1") for _ in range(2)]
+        with distributed.Client(address, timeout=600, set_as_default=False) as client:
+            client.wait_for_workers(2)
+        yield address, workers
+
+
+def rows(folder, question, sizes, **options):
+    with saved_rows.opened(folder) as kept:
+        return sweep(question, sizes=sizes, kept=kept, **options)
+
+
+def test_rows_are_those_of_a_local_run_although_a_worker_is_killed_with_its_tasks(cluster, tmp_path):
+    address, (doomed, _) = cluster
+    question = Question(config=FLIPPING, trials=200, accuracy=False, steps=0)
+    doomed.send_signal(signal.SIGSTOP)  # so it keeps the tasks that it gets
+    found = rows(tmp_path / "a", question, [3, 5, 8, 13], dask=address, on_row=lambda _: doomed.kill())
+    assert found == rows(tmp_path / "b", question, [3, 5, 8, 13])
+    assert doomed.wait() == -signal.SIGKILL
+
+
+def test_a_worker_runs_rounds_of_real_processes(cluster, tmp_path):
+    question = Question(config=FLIPPING, engine="processes", peers=8, accuracy=False)
+    assert rows(tmp_path / "a", question, [4], dask=cluster[0]) == rows(tmp_path / "b", question, [4])
+
+
+def test_workers_in_another_folder_get_the_users_table_and_mechanism(cluster, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("mine.py").write_text(MINE)
+    Path("t.csv").write_text("a,b,ill\n" + "".join(f"{i % 17},{i % 2 + i % 7 / 9:.2f},{i % 2}\n" for i in range(80)))
+    own = config.from_mapping({"data": {"csv": "t.csv", "label": "ill"}, "clusters": {"count": 2, "minimum_size": 8}})
+    options = {"seed": 3, "trials": 2, "kind": own_mechanism.kind_of("mine.py:Mine")}
+    assert comparing.compare(own, dask=cluster[0], **options) == comparing.compare(own, **options)
+    plain = config.from_mapping({"data": {"name": "breast-cancer"}})
+    question = Question(config=plain, mechanism="mine.py:Mine", trials=50, accuracy=False)
+    assert rows(tmp_path / "a", question, [4], dask=cluster[0]) == rows(tmp_path / "b", question, [4])
+
+
+def test_the_search_for_faults_has_the_same_summary(cluster, monkeypatch):
+    monkeypatch.setattr(search, "SCENARIOS_A_TASK", 3)
+    assert search.search(5, "any", 7, dask=cluster[0]) == search.search(5, "any", 7)
+
+
+def test_a_worker_with_another_version_is_named(cluster, monkeypatch):
+    monkeypatch.setattr(tasks, "__version__", "9.9")
+    with pytest.raises(
+        ConfigurationError, match=rf"^dask: a worker has p2p-labeldp {p2p_labeldp.__version__}; install 9"
+    ):
+        list(tasks.results(abs, [1], dask=cluster[0], ordered=True))
+
+
+@pytest.mark.parametrize("address", ["tcp://127.0.0.1:{}", "nonsense://{}"])
+def test_an_address_without_a_scheduler_gets_one_line(monkeypatch, address):
+    monkeypatch.setattr(tasks, "CONNECT_SECONDS", 0.2)
+    with pytest.raises(ConfigurationError, match=r"^dask: .* no scheduler answers there; start one with"):
+        list(tasks.results(abs, [1], dask=address.format(free_ports(1)[0]), ordered=True))
