@@ -92,8 +92,6 @@ def command(
         raise ConfigurationError(
             "missing; HOST:PORT is needed with --bind, or if the study has no relay", field="--listen"
         )
-    if decimal not in (None, ".", ","):
-        raise ConfigurationError(f"{decimal!r} given; it must be '.' or ','", field="--decimal")
     place, bound = None if listen is None else Place(*parse_place(listen, field="--listen")), bind_of(bind)
     if code is not None or not site_state.confirmed(directory, invited):
         _check_code(code, invited)

@@ -94,6 +94,7 @@ def plain(file: str, found: Look, continued: str | None) -> dict[str, Any]:
         "columns": [dataclasses.asdict(column) for column in found.columns],
         "findings": [
             {
+                "kind": finding.kind,
                 "text": finding.text,
                 "column": finding.column,
                 "answer": list(finding.answer),

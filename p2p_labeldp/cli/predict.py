@@ -24,7 +24,8 @@ needs the columns that the model uses, in any order, and no label. Its texts are
 
 The output is the same table with further columns: the predicted class, and a score for each class, from 0 to 1. Sort by
 a score to see the likeliest rows first. A score is not a probability, because the model learned from flipped labels.
-Rows that cannot be read have no prediction, and a message names their lines.
+A row that cannot be read, for example in another unit, has no prediction. Notes name such lines, the gaps that were
+filled, and values far outside those of the first table.
 
 Examples:
 
@@ -52,15 +53,13 @@ def command(
 
     if out is not None and Path(out).exists():  # before the long part
         raise ConfigurationError(f"{out!r} exists already; choose a new file", field="--out")
-    if decimal not in (None, ".", ","):
-        raise ConfigurationError(f"{decimal!r} given; it must be '.' or ','", field="--decimal")
     model = saved_model.load(directory)
     choices = user_tables.Choices(sheet=sheet, separator=data_source.separator_of(separator), encoding=encoding)
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):
-        rows = user_tables.read(file, choices=choices)
+        rows = user_tables.read(file, choices=choices, label=[column.name for column in model.reading.columns])
         found = model.reading.apply(rows, decimal=decimal)
         text = scored(rows, found, model)
-    for note in rows.notes:
+    for note in (*rows.notes, *(finding.text for finding in found.findings)):
         typer.echo(f"note: {note}", err=True)
     if rows.hidden_rows or rows.hidden_columns:
         typer.echo("note: the workbook has hidden rows or columns, and the output shows them", err=True)

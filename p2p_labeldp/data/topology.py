@@ -136,7 +136,7 @@ def _read(path: str | None, size: int) -> networkx.Graph:
     if path is None:
         raise ConfigurationError("missing; kind 'file' needs an edge list", field="topology.path")
     try:
-        lines = Path(path).read_text(encoding="utf-8").splitlines()
+        lines = Path(path).read_text(encoding="utf-8-sig").splitlines()
     except (OSError, UnicodeDecodeError) as exc:
         reason = exc.strerror if isinstance(exc, OSError) and exc.strerror else "no UTF-8 text"
         raise ConfigurationError(f"{path!r} can't be read: {reason}", field="topology.path") from exc

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import msgspec
@@ -66,7 +67,8 @@ def read(file: str) -> Shard:
 def read_content(file: str, *, field: str) -> ShardContent:
     """Reads the JSON file of one example. Errors name the option ``field``, and never the label."""
     try:
-        return msgspec.json.decode(Path(file).read_bytes(), type=ShardContent)
+        data = Path(file).read_bytes()  # Windows editors and PowerShell write a byte order mark, or UTF-16
+        return msgspec.json.decode(data.decode(json.detect_encoding(data)), type=ShardContent)
     except OSError as exc:
         raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field=field) from exc
     except (ValueError, RecursionError):  # msgspec's errors are ValueErrors

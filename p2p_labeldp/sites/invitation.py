@@ -9,7 +9,6 @@ import hashlib
 import json
 import re
 import reprlib
-import tomllib
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Any, TypeVar
@@ -18,6 +17,7 @@ import msgspec
 import numpy as np
 from msgspec import Meta
 
+from p2p_labeldp.config import text_files
 from p2p_labeldp.crypto.envelope import OVERHEAD_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
@@ -77,15 +77,7 @@ class Invitation:
 
 def text_of(file: str | Path, field: str) -> str:
     """Reads a short text file. Line ends do not matter, because mail programs change them."""
-    try:
-        with open(file, encoding="utf-8-sig") as opened:
-            text = opened.read(MAX_BYTES + 1)
-    except (OSError, ValueError) as exc:
-        why = getattr(exc, "strerror", "no UTF-8 text")
-        raise ConfigurationError(f"{str(file)!r} can't be read: {why}", field=field) from exc
-    if len(text) > MAX_BYTES:
-        raise ConfigurationError(f"{str(file)!r} is too long; the maximum is {MAX_BYTES} characters", field=field)
-    return text
+    return text_files.read(file, field=field, most=MAX_BYTES)
 
 
 def study_in(text: str) -> Study:
@@ -162,8 +154,8 @@ def opened(text: str) -> Invitation:
 
 def _toml(text: str) -> dict[str, Any]:
     try:
-        return tomllib.loads(text)
-    except (ValueError, RecursionError) as exc:
+        return text_files.toml(text)
+    except ValueError as exc:
         raise ConfigurationError(f"the file is not valid TOML: {exc}", field="study") from exc
 
 

@@ -6,25 +6,29 @@ import math
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from itertools import product
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.labels import Example
-from p2p_labeldp.data.user_tables import Choices, TableReading, UnsettledTable, disclosure_warnings
+from p2p_labeldp.data.user_tables import Choices, NewRows, TableReading, UnsettledTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import chosen_rows
+from p2p_labeldp.data.user_tables.choices import check_column, chosen_rows
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.feature_columns import Features
+from p2p_labeldp.data.user_tables.other_lines import total_word
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import folded
+from p2p_labeldp.data.user_tables.spellings import normalised
 from p2p_labeldp.data.user_tables.table_layout import ROW_NAMES
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.sites.study import Study
 
 FIELD = "data.csv"  # as in the errors of the table's reader
 _REMEDY = "the study asks for it, so talk to the office before you take part"
+_BOUND = "this site has entered a round, so it finishes with the table as it was read then"
+_MOST_DROPPED = 10  # last rows that version 0.1.0 could take for totals
 
 
 def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
@@ -36,7 +40,8 @@ def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
     columns = []
     for name, feature in study.features.items():
         gap = sum(feature.range) / 2 if fill_gaps else math.nan
-        columns.append(NumberColumn(name=name, median=gap if feature.missing is None else feature.missing))
+        gap = gap if feature.missing is None else feature.missing
+        columns.append(NumberColumn(name=name, median=gap, unit=feature.unit, range=feature.range))
     return TableReading(label=study.label, classes=study.classes, columns=tuple(columns))
 
 
@@ -46,6 +51,12 @@ def features_of(rows: Rows, study: Study, decimal: str | None = None) -> npt.NDA
     Raises:
         ConfigurationError: A column is missing, or a cell has no number in the range of its feature.
     """
+    return _examined(rows, study, decimal).features
+
+
+def _examined(rows: Rows, study: Study, decimal: str | None) -> NewRows:
+    for name in study.features:
+        check_column(name, rows, FIELD)
     found = reading_of(study, fill_gaps=False).apply(rows, decimal=decimal)
     if found.problems:
         raise ConfigurationError(f"{found.problems[0]}; correct the cell", field=FIELD)
@@ -57,26 +68,26 @@ def features_of(rows: Rows, study: Study, decimal: str | None = None) -> npt.NDA
             raise ConfigurationError(
                 f"{rows.place(int(row))}: {name!r} is {given}; the study needs {needed}", field=FIELD
             )
-    return found.features
+    return found
 
 
 def examples_of(rows: Rows, study: Study, decimal: str | None = None) -> list[Example]:
     """Returns one example for each row, or raises ``ConfigurationError``."""
+    return _examples(rows, study, features_of(rows, study, decimal))
+
+
+def _examples(rows: Rows, study: Study, features: npt.NDArray[np.float64]) -> list[Example]:
     if not 1 <= len(rows) <= study.max_rows:
         raise ConfigurationError(f"{len(rows)} rows given; the invitation allows 1 to {study.max_rows}", field=FIELD)
-    if study.label not in rows.names:
-        raise ConfigurationError(
-            f"the table has no column {study.label!r}; give the label column this name", field=FIELD
-        )
-    classes = {name.casefold(): index for index, name in enumerate(study.classes)}
+    exact, loose = ({form(name): i for i, name in enumerate(study.classes)} for form in (str.casefold, normalised))
     examples = []
-    for row, features in enumerate(features_of(rows, study, decimal).tolist()):
-        label = classes.get(rows.column(study.label)[row].casefold())
+    for row, text in enumerate(rows.column(check_column(study.label, rows, FIELD))):
+        label = exact.get(text.casefold(), loose.get(normalised(text)))
         if label is None:
             raise ConfigurationError(
                 f"{rows.place(row)}: {study.label!r} must be one of {', '.join(study.classes)}", field=FIELD
             )
-        examples.append(Example(features=tuple(features), label=label))
+        examples.append(Example(features=tuple(features[row].tolist()), label=label))
     return examples
 
 
@@ -95,37 +106,64 @@ def read_examples(
     Raises:
         ConfigurationError: The table does not fit the study, or the user must say whether hidden rows take part.
     """
-    whole = user_tables.read(path, choices=replace(choices, classes=study.classes), label=study.label)
+    whole = user_tables.read(
+        path, choices=replace(choices, classes=study.classes), label=(study.label, *study.features)
+    )
     rows, hidden = chosen_rows(whole, choices)
     if used is not None:
-        for reading, warnings in _readings(rows, path, study, choices):
-            with suppress(ConfigurationError):
-                if used(examples := examples_of(reading, study, choices.decimal)):
-                    return examples, warnings
+        with suppress(ConfigurationError):
+            if used(examples := examples_of(rows, study, choices.decimal)):
+                return examples, []
+        for examples, how in _earlier_readings(rows, path, study, choices):
+            if used(examples):
+                return examples, [f"warning: {_BOUND}: {how}"]
     if any(finding.open for finding in hidden):
         raise UnsettledTable(hidden)
-    examples = examples_of(rows, study, choices.decimal)
-    notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in hidden))]
-    return examples, [*notes, *(f"warning: {text}" for text in _warnings(rows, study, examples))]
+    found = _examined(rows, study, choices.decimal)
+    examples = _examples(rows, study, found.features)
+    ranges = (
+        f"{name} {column.min():.6g} to {column.max():.6g} {feature.unit}".rstrip()
+        for (name, feature), column in zip(study.features.items(), found.features.T, strict=True)
+    )
+    notes = [f"note: {text}" for text in (*rows.notes, *(finding.text for finding in (*hidden, *found.findings)))]
+    warnings = (f"warning: {text}" for text in _warnings(rows, study, examples))
+    return examples, [f"Values as read: {'; '.join(ranges)}.", *notes, *warnings]
 
 
-def _readings(rows: Rows, path: str, study: Study, choices: Choices) -> Iterator[tuple[Rows, list[str]]]:
-    """Yields ``rows``, and then the ways in which version 0.1.0 read the file, each with its warning."""
-    again = "warning: this site has entered a round, so it finishes with the table as it was read then"
-    yield rows, []
-    rows = user_tables.read(path, choices=choices, label=study.label)
-    yield rows, [f"{again}: {'with its hidden rows' if rows.hidden_rows else 'some rows are left out'}"]
+def _earlier_readings(rows: Rows, path: str, study: Study, choices: Choices) -> Iterator[tuple[list[Example], str]]:
+    """Yields the examples that earlier versions can have read from the file, each with what is wrong about them.
+
+    They ignored units, guessed the decimal sign, read 35% in a workbook as 0.35, and took last rows for totals.
+    """
+    whole = user_tables.read(path, choices=choices, label=study.label)
+    tables = [(rows, ""), (whole, "with its hidden rows" if whole.hidden_rows else "some rows are left out")]
     # A separator at the end of each row moved the names. Such a site must not finish if its labels became a feature.
-    names = [ROW_NAMES, *rows.names]
-    if study.label in rows.names and names[rows.names.index(study.label)] not in _sent(rows, study):
-        moved = replace(rows, names=names, columns=[*rows.columns, Cells.of([""] * len(rows))])
-        yield moved, [f"{again}: each name has the values of the next column, which is wrong; tell the office"]
+    names = [ROW_NAMES, *whole.names]
+    if study.label in whole.names and names[whole.names.index(study.label)] not in _sent(whole, study):
+        moved = replace(whole, names=names, columns=[*whole.columns, Cells.of([""] * len(whole))])
+        tables.append((moved, "each name has the values of the next column, which is wrong; tell the office"))
+    for table, how in tables:
+        totals = [row for row in range(len(table))[1:][-_MOST_DROPPED:] if total_word(table.columns, row)]
+        for count, sign in product([len(table), *totals], ".,"):
+            wrong = "its last rows are left out" if count < len(table) else "a unit or decimal sign may be misread"
+            first = replace(table, columns=[cells[:count] for cells in table.columns])
+            with suppress(ConfigurationError):
+                yield _examples(first, study, _unexamined(first, study, sign)), how or f"{wrong}; tell the office"
+
+
+def _unexamined(rows: Rows, study: Study, decimal: str) -> npt.NDArray[np.float64]:
+    columns = []
+    for name, feature in study.features.items():
+        rules = NumberColumn(
+            name=name, decimal=decimal, median=math.nan if feature.missing is None else feature.missing
+        )
+        columns += rules.columns(rows.column(check_column(name, rows, FIELD)))
+    return np.stack(columns, axis=1)
 
 
 def _sent(rows: Rows, study: Study) -> list[str]:
     """Returns the study's features, as the table spells them."""
-    asked = set(map(folded, study.features))
-    return [name for name in rows.names if folded(name) in asked]
+    return [name for name in map(rows.find, study.features) if name]
 
 
 def _warnings(rows: Rows, study: Study, examples: list[Example]) -> list[str]:
@@ -134,6 +172,6 @@ def _warnings(rows: Rows, study: Study, examples: list[Example]) -> list[str]:
     sent = Features(source=_sent(rows, study), columns=list(features.T))
     return [
         *(f"{name!r} is hidden in the workbook; {_REMEDY}" for name in sent.source if name in rows.hidden_columns),
-        *disclosure_warnings.warnings(rows, sent, label=study.label, remedy=_REMEDY),
+        *disclosure_warnings.warnings(rows, sent, label=check_column(study.label, rows, FIELD), remedy=_REMEDY),
         *disclosure_warnings.diagnostics(features, tuple(study.features), labels, remedy=_REMEDY),
     ]

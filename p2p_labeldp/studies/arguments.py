@@ -16,6 +16,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 P = ParamSpec("P")
 T = TypeVar("T")
+_LEAVE_OUT = "remove it from X"
 
 ARGUMENTS = {
     "configuration": "data",
@@ -76,10 +77,13 @@ def conditions_of(given: Mapping[str, float]) -> config.Conditions:
 
 def in_python(text: str) -> str:
     """Rewrites a message for Python users: replaces command-line options by the matching arguments."""
+    from p2p_labeldp.data.user_tables.findings import without_options  # imports NumPy
+
     text = re.sub(r"--set ([\w.]+\w)", lambda key: ARGUMENTS.get(key[1], key[1]), text)
     text = re.sub(r"--engine (processes|virtual|population)", r"engine='\1'", text)
-    text = re.sub(r"--keep \S+", "an array as X keeps it,", text)
-    text = re.sub(r"--leave-out \S+", "leave it out of X", text)
+    text = re.sub(r"\(--keep .* if it is not one", "(an array as X keeps it, if it is not one", text)
+    text = re.sub(r"--leave-out removes it|remove it with --leave-out|(?<=in, or )--leave-out .*", _LEAVE_OUT, text)
+    text = without_options(text)
     return re.sub(r"--(\w+)", r"\1=", text)
 
 

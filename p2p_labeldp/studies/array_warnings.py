@@ -22,13 +22,13 @@ from p2p_labeldp.errors import PrivacyWarning
 _DEVIATIONS = 4  # standard deviations by which an order must differ from a random one
 
 
-def warn(sentences: Iterable[str]) -> None:
-    """Issues a ``PrivacyWarning`` for each sentence, at the line that called this package."""
+def warn(sentences: Iterable[str], category: type[Warning] = PrivacyWarning) -> None:
+    """Issues a warning for each sentence, at the line that called this package."""
     frame, level = inspect.currentframe(), 1
     while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == "p2p_labeldp":
         frame, level = frame.f_back, level + 1
     for sentence in sentences:
-        warnings.warn(sentence, PrivacyWarning, stacklevel=level)
+        warnings.warn(sentence, category, stacklevel=level)
 
 
 def about_features(X: Any, labels: npt.NDArray[np.integer], *, repeats: bool) -> list[str]:

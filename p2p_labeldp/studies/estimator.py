@@ -112,7 +112,9 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
             BudgetExhausted: The accountant's budget does not allow another fit.
         """
         frame = X if hasattr(X, "columns") else None  # warnings name its columns
+        nullable = getattr(getattr(y, "dtype", None), "numpy_dtype", None)  # pandas' Int64 would become float
         X, y = validate_data(self, X, y, ensure_min_samples=2)
+        y = y if nullable is None else y.astype(nullable)
         check_classification_targets(y)
         if self.classes is None and np.unique(y).size == 1:
             raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")
@@ -141,20 +143,20 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
         with warnings.catch_warnings():
             warnings.simplefilter("ignore", ConvergenceWarning)  # noise can stop a solver early
-            self.estimator_ = self._untrained(released.y).fit(X, released.y)
+            self._fit_inner(X, None if self.estimator is None else frame, released.y)
         return self
 
     def predict(self, X: Any) -> npt.NDArray[Any]:
         """Returns the most probable class of each row, in the dtype of the labels that were given to ``fit``."""
         check_is_fitted(self)
-        predictions: npt.NDArray[Any] = self.estimator_.predict(validate_data(self, X, reset=False))
+        predictions: npt.NDArray[Any] = self.estimator_.predict(self._checked(X))
         return predictions
 
     @available_if(_has_probabilities)  # type: ignore[untyped-decorator]  # scikit-learn has no types
     def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
         """Returns class probabilities of the noisy label, not the true label: shape (n, K), ordered as ``classes_``."""
         check_is_fitted(self)
-        known = self.estimator_.predict_proba(validate_data(self, X, reset=False))
+        known = self.estimator_.predict_proba(self._checked(X))
         probabilities = np.zeros((len(known), len(self.classes_)))
         probabilities[:, np.searchsorted(self.classes_, self.estimator_.classes_)] = known
         return probabilities
@@ -178,6 +180,20 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         tags = super().__sklearn_tags__()
         tags.classifier_tags.poor_score = True  # on the few rows of scikit-learn's checks
         return tags
+
+    def _fit_inner(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> None:
+        """Gives the inner classifier the frame, so that it can select columns by name. Some can only index an array."""
+        self._takes_frames = frame is not None
+        try:
+            self.estimator_ = self._untrained(labels).fit(array if frame is None else frame, labels)
+        except Exception:  # each library of frames has its own error for an index
+            if frame is None:
+                raise
+            self._fit_inner(array, None, labels)
+
+    def _checked(self, X: Any) -> Any:
+        array = validate_data(self, X, reset=False)
+        return X if getattr(self, "_takes_frames", False) else array
 
     def _untrained(self, labels: npt.NDArray[Any]) -> Any:
         if (labels == labels[0]).all():

@@ -69,6 +69,7 @@ def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float
 def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
     from p2p_labeldp.data.user_tables.column_readings import NumberColumn
     from p2p_labeldp.data.user_tables.table import rows_of
+    from p2p_labeldp.studies import array_warnings
 
     # A gap stays an error in a column that had none in the training.
     columns = tuple(
@@ -79,4 +80,5 @@ def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
         found = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")
     if found.problems:
         raise ConfigurationError(f"{found.problems[0]}; correct or remove these rows", field="X")
+    array_warnings.warn((one.text for one in found.findings if one.kind in ("outside", "fractions")), UserWarning)
     return found.features

@@ -95,3 +95,10 @@ def test_predictions_are_utf_8_under_an_ascii_locale(run, tmp_path, monkeypatch)
     monkeypatch.setattr("sys.stdout", io.TextIOWrapper(written, encoding="ascii"))
     assert main(["predict", run, str(path)]) == 0
     assert "Zürich" in written.getvalue().decode()
+
+
+def test_the_header_is_found_by_the_models_columns_and_notes_are_printed(capsys, run, tmp_path):
+    rows = [["age", "sex", "crp", "ward"], NEW[3], ["9999", *NEW[0][1:]]]
+    (names, *_), said = scored(capsys, run, tmp_path / "new.csv", table(["Ward 4", "March", "", ""], rows))
+    notes = {line.split("'")[1]: line.split()[-1] for line in said.splitlines() if line.startswith("note: '")}
+    assert (names[0], notes) == ("age", {"crp": "3", "age": "4"})

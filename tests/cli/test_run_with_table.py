@@ -294,3 +294,11 @@ def test_separator_can_be_given(capsys, tmp_path, said, separator):
     path.write_text("\n".join(separator.join(row) for row in [HEADER.split(","), *lines()]) + "\n")
     arguments = ("--csv", str(path), "--label", "outcome", "--suggest", "--quiet", "--json")
     assert told(capsys, *arguments, "--separator", said).out == told(capsys, *arguments).out
+
+
+def test_features_called_label_or_cluster_get_other_names_in_the_output(tmp_path):
+    rows = "".join(f"{i % 7},{i % 5},{'ab'[i % 2]}\n" for i in range(60))
+    (tmp_path / "t.csv").write_text(f"label,cluster,state\n{rows}")
+    arguments = ["--label", "state", "--engine", "population", "--out", str(tmp_path / "out")]
+    assert main(["run", str(tmp_path / "t.csv"), *arguments]) == 0
+    assert (tmp_path / "out" / "noisy.csv").read_text().startswith("label 2,cluster 2,cluster,label\n")

@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 import pytest
-from contracts.workbooks import hiding
+from contracts.workbooks import Percent, hiding
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.sites.endings import Ending, Exit
@@ -42,4 +42,29 @@ def test_moved_names_stay_moved_and_get_a_warning(join):
 
 def test_moved_names_are_refused_if_the_labels_would_be_sent_as_a_feature(join):
     Path("t.csv").write_text("age,diagnosis,smoker\n" + "".join(f"61,{age},yes,\n" for age in AGES))
+    assert join("t.csv")[0] == 2
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "age,diagnosis\n30 d,yes\n50 y,yes\n70,yes\n",
+        "age;diagnosis\n30.000;yes\n50.000;yes\n70.000;yes\n",
+        "age,diagnosis,fitness\n30,yes,good\n50,yes,poor\n70,yes,good\n41,no,average\n",
+    ],
+    ids=["units", "decimal sign", "a person taken for totals"],
+)
+def test_a_table_that_is_now_read_otherwise_stays_in_the_round(join, text):
+    Path("t.csv").write_text(text)
+    assert join("t.csv")[0] == 0
+
+
+def test_percent_cells_stay_fractions_in_the_round(join):
+    hiding(Path("t.xlsx"), [("age", "diagnosis"), *((Percent(age), "yes") for age in AGES)])
+    status, screen = join("t.xlsx")
+    assert (status, "as it was read then" in screen) == (0, True)
+
+
+def test_a_further_row_is_still_refused(join):
+    Path("t.csv").write_text("age,diagnosis\n" + "".join(f"{age},yes\n" for age in (*AGES, 41)))
     assert join("t.csv")[0] == 2

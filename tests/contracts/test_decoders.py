@@ -68,6 +68,7 @@ READ_ELSEWHERE = {
 }
 TESTED_HERE = {
     "config/reading.py",
+    "config/text_files.py",
     "events.py",
     "studies/measuring/row.py",
     "engines/processes/supervisor.py",

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from contracts.workbooks import hiding
+from contracts.workbooks import Percent, hiding
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.sites import codes
@@ -71,3 +71,29 @@ def test_a_hidden_column_gets_a_warning_only_if_it_is_sent(join):
     hiding(Path("t.ods"), TABLE, columns=[0, 1])
     status, _, screen = join("t.ods")
     assert (status, "warning: 'age' is hidden" in screen, "ward" in screen) == (0, True, False)
+
+
+@pytest.mark.parametrize(
+    ("text", "rows"),
+    [
+        ("AGE,Diagnosis\n61,1.0\n47,0.0\n", [(47, 0), (61, 1)]),
+        ("age,diagnosis\n61 kilo,1\n", "'61 kilo' is no number: line 2"),
+        ("age,diagnosis\n61 kg,1\n134 lb,0\n", "is in lb, not in kilograms: line 3"),
+        ("age;diagnosis\n4.100;1\n900;0\n", "--decimal"),
+        ("age,diagnosis,fitness\n61 kg,1,good\n47,0,poor\n94,1,average\n", [(47, 0), (61, 1), (94, 1)]),
+        ("Ward 4,March,\nage,diagnosis,ward\n61,1,A\n", [(61, 1)]),
+    ],
+)
+def test_values_are_those_that_the_study_means_or_the_cause_is_named(join, text, rows):
+    Path("t.csv").write_text(text)
+    features = '{ age = { range = [0, 9000], unit = "kilograms" } }'
+    status, found, screen = join("t.csv", classes='["0", "1"]', features=features)
+    assert (status, rows in screen) == (2, True) if isinstance(rows, str) else (status, found) == (0, rows)
+
+
+@pytest.mark.parametrize(("asked", "values"), [('[0, 100], unit = "%"', [7, 35]), ("[0, 1]", [0.07, 0.35])])
+def test_percent_cells_are_read_in_the_unit_of_the_study_and_shown(join, asked, values):
+    hiding(Path("t.xlsx"), [("age", "diagnosis"), (Percent(0.35), "yes"), (Percent(0.07), "no")])
+    _, rows, screen = join("t.xlsx", features=f"{{ age = {{ range = {asked} }} }}")
+    assert [value for value, _ in rows] == values
+    assert f"age {values[0]} to {values[1]}" in screen

@@ -4,9 +4,9 @@ The file is read as text, a conversion is chosen for each column, and the column
 
 - ``table_files``: a file of any kind; ``file_kinds`` unpacks it, ``csv_reader``, ``workbooks`` and ``statistics_files``
   read it, ``table_layout`` finds the header, ``other_lines`` removes totals and footnotes, ``hidden_cells`` finds
-  the rows and columns that a workbook hides
+  the rows and columns that a workbook hides, ``sheet_surveys`` its size and its percentages
 - ``feature_columns`` and ``label_column``: decide how each column is read, or ask the user
-- ``column_readings``: these decisions as a record that can be saved and applied to other rows
+- ``column_readings``: these decisions as a record that can be saved; ``new_rows`` examines other rows with it
 - ``disclosure_warnings``: what the table may reveal
 - ``table``: combines these steps
 

@@ -9,9 +9,10 @@ import numpy as np
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
-from p2p_labeldp.data.user_tables.spellings import RARE, abbreviated, merged, mistyped
+from p2p_labeldp.data.user_tables.spellings import abbreviated, is_slip, merged, mistyped
 
 MAX_CATEGORIES = 20
+_MOST_SLIPS = 5  # rows of a text that can be a typing error
 _DATE = re.compile(r"(\d{1,4}[./-]\d{1,2}[./-]\d{1,4}|\d{1,2}\.? ?[^\W\d]{3,9}\.?,? \d{2,4})([ T].*)?")
 _ISO = re.compile(r"\d{4}-\d\d-\d\d.*")
 MOST_TEXTS = 1000
@@ -37,19 +38,16 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
     if len(counts) > MAX_CATEGORIES:
         many = len(counts) > sum(counts.values()) / 2
         why = f"{len(counts)} different texts, {'an identifier or free text' if many else 'too many for categories'}"
-        if any(
-            map(_DATE.fullmatch, counts)
-        ):  # not quoted: notes are saved, and a column that is left out is not public
+        if any(map(_DATE.fullmatch, counts)):  # not quoted: a column that is left out is not public
             hint = f"{hint}; to use its dates, add a column with a number of days"
         return column.left_out(why, hint=hint)
     if len(counts) == 1 and not column.missing:
         return column.left_out("it never changes")
     findings = [*_merge_notes(column, spellings), *_spelling_notes(column, ambiguous, counts)]
-    categories = tuple(sorted(counts))
+    categories = tuple(sorted(counts.keys() - ({"missing"} if column.missing else set())))
     if date := next((text for text in categories if _DATE.fullmatch(text) and not _ISO.fullmatch(text)), None):
-        findings.append(
-            column.note(f"{column.name!r}: dates such as {date!r} are categories, named as they are written")
-        )
+        text = f"{column.name!r}: dates such as {date!r} are categories, named as they are written"
+        findings.append(column.note(text, kind="dates"))
     reading = CategoryColumn(
         name=column.name,
         categories=(*categories, "missing") if column.missing else categories,
@@ -68,12 +66,8 @@ def _merge_notes(column: Column, spellings: dict[str, str]) -> list[Finding]:
     by_meant: dict[str, list[str]] = {}
     for text, meant in spellings.items():
         by_meant.setdefault(meant, []).append(text)
-    return [
-        column.note(
-            f"{column.name!r}: {', '.join(map(repr, texts))} {'is' if len(texts) == 1 else 'are'} read as {meant!r}"
-        )
-        for meant, texts in by_meant.items()
-    ]
+    found = {meant: f"{', '.join(map(repr, some))} {'are' if some[1:] else 'is'}" for meant, some in by_meant.items()}
+    return [column.note(f"{column.name!r}: {texts} read as {to!r}", kind="spelling") for to, texts in found.items()]
 
 
 def _spelling_notes(column: Column, ambiguous: list[tuple[str, str]], counts: dict[str, int]) -> list[Finding]:
@@ -82,23 +76,16 @@ def _spelling_notes(column: Column, ambiguous: list[tuple[str, str]], counts: di
     if words:
         answer = [argument for text, word in words.items() for argument in column.read_as(f"{text}={word}")]
         pairs = ", ".join(f"{text!r} for {word!r}" for text, word in words.items())
-        findings.append(column.note(f"{column.name!r}: short forms, {pairs}? Then {quoted(answer)}", *answer))
+        asked = f"{column.name!r}: short forms, {pairs}? Then {quoted(answer)}"
+        findings.append(column.note(asked, *answer, kind="short forms"))
     for text, other in ambiguous:
-        if text in words:
-            continue
-        findings.append(
-            column.note(
-                f"{column.name!r}: {text!r} and {other!r} are two categories;"
-                f" {column.say_read(f'{text}={other}')} makes them one",
-                *(column.read_as(f"{text}={other}") if counts[text] <= RARE * counts[other] else ()),
-            )
-        )
+        if text not in words:
+            two = f"{column.name!r}: {text!r} and {other!r} are two categories"
+            findings.append(column.note(f"{two}; {column.say_read(f'{text}={other}')} makes them one", kind="spelling"))
     for text, meant in mistyped(counts):
-        often = "1 row" if counts[text] == 1 else f"{counts[text]} rows"
-        findings.append(
-            column.note(
-                f"{column.name!r}: {text!r} in {often}, did you mean {meant!r}? {column.say_read(f'{text}={meant}')}",
-                *column.read_as(f"{text}={meant}"),
-            )
-        )
+        if counts[text] <= _MOST_SLIPS and text not in column.choice.texts:
+            answer = list(column.read_as(f"{text}={meant}"))
+            found = f"{column.name!r}: {text!r} in {counts[text]} row{'s' * (counts[text] > 1)}"
+            asked = f"{found}, did you mean {meant!r}? Then {quoted(answer)}"
+            findings.append(column.note(asked, *(answer if is_slip(text, meant) else ()), kind="typing error"))
     return findings

@@ -10,6 +10,8 @@ import re
 import unicodedata
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from decimal import Decimal
 from itertools import compress, count
 from typing import Any, overload
 
@@ -18,6 +20,16 @@ import numpy.typing as npt
 
 Codes = npt.NDArray[np.int32]
 _OTHER = re.compile(r"[^0-9.\-\n]")
+
+
+@dataclass(frozen=True, slots=True)
+class Percent:
+    """A cell that a workbook stores as a fraction, such as 0.35, and shows as 35%."""
+
+    fraction: float
+
+    def __str__(self) -> str:
+        return f"{Decimal(repr(self.fraction)).scaleb(2).normalize():f}%"  # 0.07 * 100 is not 7
 
 
 class Cells(Sequence[str]):
@@ -127,7 +139,7 @@ class Encoder:
 
 
 def _is_number(value: object) -> bool:
-    return isinstance(value, int | float) and not isinstance(value, bool) and value == value
+    return isinstance(value, int | float | Decimal | Percent) and not isinstance(value, bool) and value == value
 
 
 def cleaned(text: str) -> str:

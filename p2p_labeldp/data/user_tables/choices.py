@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import difflib
 import fnmatch
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted
+from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, short
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.errors import ConfigurationError
 
 READ = "data.read"
@@ -60,15 +62,14 @@ class ColumnChoice:
 
 def check_column(name: str, rows: Rows, key: str) -> str:
     """Returns a column's name as the table spells it. An unknown name raises an error about the option ``key``."""
-    if name in rows.names:
-        return name
-    folded = [" ".join(other.split()).casefold() for other in rows.names]
-    same = " ".join(name.split()).casefold()
-    if folded.count(same) == 1:
-        return rows.names[folded.index(same)]
-    near = difflib.get_close_matches(name, rows.names, n=1, cutoff=0.0)
-    listed = ", ".join(rows.names[:12]) + (", ..." if len(rows.names) > 12 else "")
-    raise ConfigurationError(f"no column {name!r}; did you mean {near[0]!r}? the columns are {listed}", field=key)
+    if (found := rows.find(name)) is not None:
+        return found
+    given, names = folded(name)[:100], {folded(other)[:100]: other for other in rows.names}
+    near = difflib.get_close_matches(given, names, n=1, cutoff=0.75)
+    near += sorted((other for other in names if len(given) > 2 and given in other), key=len)
+    guess = f" did you mean {names[near[0]]!r}?" if near else ""
+    listed = ", ".join(short(other, 60) for other in rows.names[:12]) + (", ..." if len(rows.names) > 12 else "")
+    raise ConfigurationError(f"no column {name!r};{guess} the columns are {listed}", field=key)
 
 
 def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
@@ -77,7 +78,7 @@ def columns_named(names: Iterable[str], rows: Rows, key: str) -> set[str]:
     for name in names:
         if name == HIDDEN_ROWS and name not in rows.names:
             continue
-        alike = fnmatch.filter(rows.names, name.replace("[", "[[]")) if "*" in name and name not in rows.names else []
+        alike = fnmatch.filter(rows.names, name.replace("[", "[[]")) if "*" in name and not rows.find(name) else []
         found.update(alike or [check_column(name, rows, key)])
     return found
 
@@ -97,10 +98,11 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
         raise ConfigurationError(f"the workbook hides all rows; remove its filter, or add {quoted(keep)}", field=FIELD)
     hides = f"the workbook hides {len(rows.hidden_rows)} of {len(rows)} rows, first {rows.place(rows.hidden_rows[0])}"
     if HIDDEN_ROWS in choices.leave_out:
-        return rows.visible(), [Finding(text=f"{hides}; they take no part", saved="hidden rows take no part")]
+        note = Finding(text=f"{hides}; they take no part", saved="hidden rows take no part", kind="hidden")
+        return rows.visible(), [note]
     ask = f"say whether they take part: {quoted(leave_out)} or {quoted(keep)}"
     question = Finding(
-        text=f"{hides}; {ask}", saved=f"the workbook has hidden rows; {ask}", answer=leave_out, open=True
+        text=f"{hides}; {ask}", saved=f"the workbook has hidden rows; {ask}", answer=leave_out, open=True, kind="hidden"
     )
     return rows.visible(), [question]
 
@@ -113,22 +115,24 @@ def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
     """
     found: dict[str, ColumnChoice] = {}
     for entry in read:
-        name = max((name for name in rows.names if entry.startswith(f"{name}:")), key=len, default=None)
-        if name is None:
-            stem, colon, what = entry.partition(":")
-            if not colon:
-                raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
-            name = check_column(stem, rows, READ)
-        else:
-            what = entry[len(name) + 1 :]
-        text, equals, reading = what.rpartition("=")
-        if what not in KINDS and not (equals and text):
+        # Names and texts can contain both signs, so the table decides where an option is split.
+        parts = _splits(entry, ":") or [("", "")]
+        stem, what = next((pair for pair in reversed(parts) if rows.find(pair[0])), parts[0])
+        if what not in KINDS and "=" not in what[1:]:
             raise ConfigurationError(f"{entry!r} given; {_FORMS} is needed", field=READ)
-        choice = found.setdefault(name, ColumnChoice())
+        name = check_column(stem, rows, READ)
+        choice, texts = found.setdefault(name, ColumnChoice()), rows.column(name).texts
         if what in KINDS:
             choice.kind = what
             continue
-        if text not in rows.column(name).texts:
+        parts = _splits(what, "=")
+        text, reading = next((pair for pair in reversed(parts) if pair[0] and pair[0] in texts), parts[-1])
+        meant = [text] if text in texts else [other for other in texts if normalised(other) == normalised(text)]
+        if not meant:
             raise ConfigurationError(f"{entry!r} given; no row has {text!r} in column {name!r}", field=READ)
-        choice.texts[text] = reading.strip()
+        choice.texts.update(dict.fromkeys(meant, reading.strip()))
     return found
+
+
+def _splits(text: str, sign: str) -> list[tuple[str, str]]:
+    return [(text[: found.start()], text[found.end() :]) for found in re.finditer(sign, text)]

@@ -19,11 +19,10 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.findings import FIELD
-from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER, number, signs
+from p2p_labeldp.data.user_tables.findings import Finding
+from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER, number, unit_of
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import folded
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.data.user_tables.spellings import normalised
 
 MISSING = frozenset({
     *("", "na", "n/a", "nan", "null", "?", ".", "-", "--"),
@@ -65,8 +64,12 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         name: Name of the column, and of its feature.
         decimal: The decimal sign of the column; empty if it differs from text to text.
         texts: Numbers that the user gave for particular cell texts; None means missing. They override all other rules.
+            A text that is a number stands for all its spellings, such as 999 and 999.0.
         median: Median of the known values. It replaces missing ones.
         marked: Whether a second feature, ``NAME missing``, marks the missing values.
+        unit: Unit of the values; empty if they have none. A cell in another unit is not converted. None if it is not
+            known, as in models of version 0.1.0. These read a workbook's 25% as 0.25.
+        range: Smallest and largest known value; None if they are not known.
     """
 
     name: str
@@ -74,29 +77,41 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
     texts: dict[str, float | None] = {}
     median: float = 0.0
     marked: bool = False
+    unit: str | None = None
+    range: tuple[float, float] | None = None
 
     @property
     def features(self) -> tuple[str, ...]:
         """Names of the features that come from this column."""
         return (self.name, f"{self.name} missing") if self.marked else (self.name,)
 
-    def values(self, cells: Cells) -> Floats:
-        """Returns one number for each of ``cells.texts``: NaN if missing, ``UNKNOWN`` if it is not a number."""
-        if cells.plain and not self.texts and (self.decimal != "," or cells.typed is None):
-            fast = _plain_values(cells.texts, self.decimal)
-            if fast is not None:
-                return fast
-        if cells.typed is None:
-            found = [self._value(text, self.decimal) for text in cells.texts]
-        else:
-            decimals = ["." if typed else self.decimal for typed in cells.typed.tolist()]
-            found = [self._value(text, decimal) for text, decimal in zip(cells.texts, decimals, strict=True)]
-        return np.array(found, dtype=np.float64)
+    def values(self, cells: Cells, decimal: str | None = None) -> Floats:
+        """Returns one number for each of ``cells.texts``: NaN if missing, ``UNKNOWN`` if it cannot be converted.
 
-    def _value(self, text: str, decimal: str) -> float:
-        if text in self.texts:
-            value = self.texts[text]
-            return np.nan if value is None else value
+        ``decimal`` is the decimal sign of ``cells``. Default: that of the training table.
+        """
+        decimal = self.decimal if decimal is None else decimal
+        values = _plain_values(cells.texts, decimal) if cells.plain else None
+        if values is None:
+            typed = [False] * len(cells.texts) if cells.typed is None else cells.typed.tolist()
+            values = np.array(
+                [self._value(*cell, decimal) for cell in zip(cells.texts, typed, strict=True)], np.float64
+            )
+        if not self.texts:
+            return values
+        forms = {number(text, self.decimal) or number(text, ""): value for text, value in self.texts.items()}
+        codes = {form.value: value for form, value in forms.items() if form and not form.limit}
+        given = map(self.texts.get, cells.texts, (codes.get(value, value) for value in values.tolist()))
+        return np.array(list(given), dtype=np.float64)  # None becomes NaN
+
+    def outside(self, values: Floats) -> npt.NDArray[np.bool_]:
+        """Returns a mask of the values far outside ``range``: by half its width, or below a tenth of its minimum."""
+        low, high = self.range or (-np.inf, np.inf)
+        least = max(low - (high - low) / 2, low / 10 if low > 0 else -np.inf)
+        return np.isfinite(values) & ((values < least) | (values > high + (high - low) / 2))
+
+    def _value(self, text: str, typed: bool, decimal: str) -> float:
+        decimal = "." if typed else decimal
         if decimal != "," or "." not in text:
             try:  # most cells; the rules below take ten times as long
                 value = float(text)
@@ -108,7 +123,12 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         if is_missing(text) or text.casefold() in MISSING_NUMBERS:
             return np.nan
         read = number(text, decimal)
-        return UNKNOWN if read is None else read.value
+        if read is None or (read.unit and self.unit and unit_of(read.unit) != unit_of(self.unit)):
+            return UNKNOWN
+        fractions = typed if self.unit is None else not self.unit and self.range and self.range[1] <= 1
+        if read.unit == "%" and fractions:
+            return float(f"{text[:-1]}e-2") if typed else read.value / 100  # the first is exactly what the file holds
+        return read.value
 
     def columns(self, cells: Cells, values: Floats | None = None) -> list[Floats]:
         """Converts the column to one array per feature. Cells that are not numbers become ``UNKNOWN``.
@@ -160,11 +180,11 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
         place = {category: i for i, category in enumerate(self.categories)}
         missing = len(self.categories) - 1 if self.gaps else -1
         # New rows can have further spellings. Where case tells categories apart, only the exact text counts.
-        loose = {folded(category): i for category, i in place.items()}
+        loose = {normalised(category): i for category, i in place.items()}
         if len(loose) < len(place):
             loose = {}
         meant = [self.texts.get(text, text) for text in cells.texts]
-        found = [missing if is_missing(text) else place.get(text, loose.get(folded(text), -1)) for text in meant]
+        found = [place.get(text, missing if is_missing(text) else loose.get(normalised(text), -1)) for text in meant]
         return np.array(found, dtype=np.int64)
 
     def columns(self, cells: Cells) -> list[Floats]:
@@ -188,11 +208,13 @@ class NewRows:
         features: Features of the m rows that could be converted, shape (m, d).
         kept: Indices of these rows in the new table, shape (m,).
         problems: One sentence for each text that could not be converted, with its line numbers.
+        findings: Notes for the user, such as cells that were filled, or values far outside the known range.
     """
 
     features: Floats
     kept: npt.NDArray[np.int64]
     problems: tuple[str, ...]
+    findings: tuple[Finding, ...] = ()
 
 
 class TableReading(msgspec.Struct, frozen=True, kw_only=True):
@@ -225,62 +247,11 @@ class TableReading(msgspec.Struct, frozen=True, kw_only=True):
 
         Args:
             rows: Another table. Its columns can have another order, and there can be more of them.
-            decimal: Decimal sign of ``rows``. Default: the sign evident from its numbers, or the training table's.
+            decimal: Decimal sign of ``rows``. Default: the sign that its numbers show.
 
         Raises:
-            ConfigurationError: Columns are missing. The message names the first ten.
+            ConfigurationError: Columns are missing, or the table is ambiguous (``UnsettledTable``).
         """
-        place = {name: i for i, name in reversed(list(enumerate(rows.names)))}
-        loose = {_loose(name): i for name, i in reversed(list(place.items()))}
-        found = {column.name: place.get(column.name, loose.get(_loose(column.name))) for column in self.columns}
-        absent = [name for name, i in found.items() if i is None]
-        if absent:
-            raise ConfigurationError(
-                f"the table has no column {', '.join(map(repr, absent[:10]))}{', ...' if len(absent) > 10 else ''}; the"
-                f" model needs {'it' if len(absent) == 1 else 'them'}",
-                field=FIELD,
-            )
-        features: list[Floats] = []
-        known = np.ones(len(rows), dtype=np.bool_)
-        problems: list[str] = []
-        columns = {column.name: rows.columns[i] for column in self.columns if (i := found[column.name]) is not None}
-        decimals = self._decimal_signs(columns, decimal)
-        for column in self.columns:
-            cells = columns[column.name]
-            if isinstance(column, NumberColumn) and column.name in decimals:
-                column = msgspec.structs.replace(column, decimal=decimals[column.name])
-            values = column.columns(cells)
-            unknown = values[0] == UNKNOWN
-            if unknown.any():
-                problems += _unknown_texts(column, cells, unknown, rows)
-                known &= ~unknown
-            features += values
-        matrix = np.stack(features, axis=1)
-        return NewRows(features=matrix[known], kept=np.flatnonzero(known), problems=tuple(problems))
+        from p2p_labeldp.data.user_tables.new_rows import examine  # the examination builds on this module
 
-    def _decimal_signs(self, columns: Mapping[str, Cells], given: str | None) -> dict[str, str]:
-        """Returns the decimal sign of the new table's numeric columns; empty if it is neither given nor evident."""
-        numbers = {column.name: columns[column.name] for column in self.columns if isinstance(column, NumberColumn)}
-        if given is None:
-            seen = [signs(cells.texts) for cells in numbers.values() if cells.typed is None]
-            commas, points = any(one.comma for one in seen), any(one.point for one in seen)
-            if commas == points:
-                return {}
-            given = "," if commas else "."
-        return dict.fromkeys(numbers, given)
-
-
-def _loose(name: str) -> str:
-    return " ".join(name.split()).casefold()
-
-
-def _unknown_texts(column: ColumnReading, cells: Cells, unknown: npt.NDArray[np.bool_], rows: Rows) -> list[str]:
-    """Returns one sentence for each text that cannot be read, with the first lines that hold it."""
-    what = "is no number" if isinstance(column, NumberColumn) else "was not in the training table"
-    sentences = []
-    for code in np.unique(cells.codes[unknown])[:MAX_NAMED].tolist():
-        places = np.flatnonzero(cells.codes == code)
-        lines = ", ".join(rows.place(int(row)) for row in places[:5]) + (", ..." if len(places) > 5 else "")
-        text = cells.texts[code]
-        sentences.append(f"{column.name} {text[:40]!r} {what}: {lines}" if text else f"{column.name} is empty: {lines}")
-    return sentences
+        return examine(rows, self, decimal=decimal)

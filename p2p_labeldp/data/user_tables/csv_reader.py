@@ -22,7 +22,7 @@ from p2p_labeldp.data.user_tables.file_kinds import MAX_BYTES, content
 from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.data.user_tables.records import Part, Record, check_size
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.table_layout import SAMPLE, Header, header_of, table_of
+from p2p_labeldp.data.user_tables.table_layout import SAMPLE, Header, Known, header_of, table_of
 from p2p_labeldp.errors import ConfigurationError
 
 __all__ = ["FIELD", "MAX_BYTES", "SEPARATORS", "Rows", "parse", "read"]
@@ -55,10 +55,10 @@ def parse(
     *,
     encoding: str | None = None,
     separator: str | None = None,
-    label: str | None = None,
+    label: Known = None,
     classes: Sequence[str] = (),
 ) -> Rows:
-    """Parses a delimited text file into a table. ``label``, the label column's name, helps to find the header."""
+    """Parses a delimited text file into a table. ``label`` names columns that help to find the header."""
     if separator is not None and separator not in SEPARATORS:
         raise ConfigurationError(f"{separator!r} given; it must be ',', ';', '|' or a tab", field="data.separator")
     name, notes = encoding_of(data, encoding)
@@ -89,7 +89,7 @@ def _lines(data: bytes, encoding: str) -> Iterator[str]:
     return io.TextIOWrapper(io.BytesIO(data), encoding=encoding, newline="")
 
 
-def _separator(sample: list[str], given: str | None, label: str | None) -> tuple[str, Header]:
+def _separator(sample: list[str], given: str | None, label: Known) -> tuple[str, Header]:
     """Detects the separator from the first lines, and returns it with the header."""
     found: dict[str, tuple[tuple[bool, int, int], Header]] = {}
     errors: list[ConfigurationError] = []

@@ -1,14 +1,14 @@
 """Detects whether a table has decimal points (1.5) or decimal commas (1,5).
 
-A text such as 4.100 can mean 4.1 or 4100. The evidence is, in this order: other texts of its column, other columns, and
-the file's field separator. Programs put semicolons between fields where the comma is the decimal sign.
+A text such as 4.100 can mean 4.1 or 4100. The evidence is, in this order: other texts of its column, other columns, the
+values that a model or study expects, and a comma between the fields. Without any, the user is asked.
 """
 
 from __future__ import annotations
 
 import heapq
 import zlib
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.findings import Finding
@@ -19,7 +19,7 @@ SAMPLE = 50  # distinct texts that are sampled to decide whether a column holds 
 
 
 def decimal_signs(
-    columns: Mapping[str, Cells], *, given: str | None, separator: str
+    columns: Mapping[str, Cells], *, given: str | None, separator: str, expected: Callable[[str], str] | None = None
 ) -> tuple[dict[str, str], list[Finding]]:
     """Returns the decimal sign of each column, and notes and questions for the user.
 
@@ -27,6 +27,7 @@ def decimal_signs(
         columns: The columns that can be features, by name.
         given: The sign that the user gives; None if it is to be detected.
         separator: The character between the fields of the file.
+        expected: Returns the sign that suits the known values of a column, or an empty text.
     """
     if given is not None:
         if given not in (".", ","):
@@ -45,11 +46,19 @@ def decimal_signs(
                 findings.append(_mixed(name, evidence))
         elif evidence.comma or evidence.point:
             found[name] = "," if evidence.comma else "."
-        elif not (evidence.either_comma or evidence.either_point) or (evidence.ungrouped and not evidence.either_comma):
+        elif not (evidence.either_comma or evidence.either_point):
             found[name] = "."
         elif (commas is None) != (points is None):
             found[name] = "," if commas else "."
-            findings += _noted(name, evidence, found[name], because=_example(seen, commas or points or ""))
+            if commas or evidence.either_comma:
+                other = seen[commas or points or ""]
+                findings += _noted(
+                    name, evidence, found[name], f"{commas or points!r} has {other.comma or other.point!r}"
+                )
+        elif expected and (sign := expected(name)):
+            found[name] = sign
+            if evidence.either_comma or (sign, separator) != (".", ","):
+                findings += _noted(name, evidence, sign, "this suits what is known of the column")
         else:
             unsure.append(name)
     if unsure:
@@ -75,15 +84,12 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
     """Infers the decimal sign from the field separator, for columns with only ambiguous numbers such as 4.100."""
     commas = next(((name, one.either_comma) for name, one in seen.items() if one.either_comma), None)
     points = next(((name, one.either_point) for name, one in seen.items() if one.either_point), None)
-    if points and not commas:
-        if separator == ",":
-            return ".", []
-        if not any(one.small for one in seen.values()):  # next to values such as 900, 4.100 could mean 4100
-            return ".", _noted(points[0], seen[points[0]], ".", because="no value shows another")
-    elif points and commas and separator in (",", ";"):
+    if not commas and separator == ",":
+        return ".", []
+    if points and commas and separator in (",", ";"):
         sign = "," if separator == ";" else "."
         because = f"{'semicolons' if separator == ';' else 'commas'} divide the fields"
-        return sign, [finding for name, one in seen.items() for finding in _noted(name, one, sign, because=because)]
+        return sign, [finding for name, one in seen.items() for finding in _noted(name, one, sign, because)]
     name, text = commas or points or ("", "")
     assert text
     whole, fraction = text.replace(",", "").replace(".", ""), text.replace(",", ".")
@@ -94,18 +100,14 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
             column=name,
             open=True,
             saved=f"{name!r}: its numbers can have a thousands separator or a decimal sign; use --decimal",
+            kind="decimal sign",
         )
     ]
 
 
-def _example(seen: Mapping[str, Signs], name: str) -> str:
-    evidence = seen[name]
-    return f"{name!r} has {evidence.comma or evidence.point!r}"
-
-
-def _noted(name: str, evidence: Signs, sign: str, *, because: str) -> list[Finding]:
+def _noted(name: str, evidence: Signs, sign: str, because: str) -> list[Finding]:
     text = evidence.either_comma or evidence.either_point
-    if text is None or (evidence.either_comma is None and sign == "." and because.startswith("'")):
+    if text is None:
         return []
     read = number(text, sign)
     other = "." if sign == "," else ","
@@ -114,6 +116,8 @@ def _noted(name: str, evidence: Signs, sign: str, *, because: str) -> list[Findi
         Finding(
             text=f"{text!r} in {name!r} is read as {value}, because {because}; --decimal {other} reads it otherwise",
             saved=f"{name!r}: {sign!r} is taken for the decimal sign; --decimal {other} reads its numbers otherwise",
+            column=name,
+            kind="decimal sign",
         )
     ]
 
@@ -125,4 +129,5 @@ def _mixed(name: str, one: Signs) -> Finding:
         column=name,
         open=True,
         saved=f"{name!r}: it has decimal commas and decimal points; use one sign, or choose one with --decimal",
+        kind="decimal sign",
     )

@@ -61,17 +61,22 @@ class Column:
         """Returns the location, such as "line 7", of the first cell that has the text with index ``code``."""
         return self.rows.place(int(np.argmax(self.cells.codes == code)))
 
+    def places(self, chosen: Mask) -> str:
+        """Returns the locations of the first cells whose texts a mask selects."""
+        return self.rows.places(chosen[self.cells.codes])
+
     def how_often(self, codes: list[int]) -> str:
         """Returns a phrase such as "3 rows" for the rows whose text has an index in ``codes``."""
         number = int(self.counts[codes].sum())
         return "1 row" if number == 1 else f"{number} rows"
 
-    def note(self, text: str, *answer: str, open: bool = False, saved: str = "") -> Finding:
+    def note(self, text: str, *answer: str, open: bool = False, saved: str = "", kind: str = "") -> Finding:
         """Returns a note or question about this column.
 
         ``answer`` has the options that would settle it. ``saved`` follows the column's name in files; see ``Finding``.
         """
-        return Finding(text=text, column=self.name, answer=answer, open=open, saved=saved and f"{self.name!r}: {saved}")
+        saved = saved and f"{self.name!r}: {saved}"
+        return Finding(text=text, column=self.name, answer=answer, open=open, saved=saved, kind=kind)
 
     def read_as(self, what: str) -> tuple[str, str]:
         """Returns the arguments ``--read COLUMN:what`` for this column."""
@@ -81,11 +86,10 @@ class Column:
         """Returns ``--read COLUMN:what`` for this column, quoted for a shell."""
         return quoted(self.read_as(what))
 
-    def left_out(self, why: str, *, hint: str = "") -> Decision:
+    def left_out(self, why: str, *answer: str, hint: str = "") -> Decision:
         """Returns the decision to leave this column out, with a note that gives the reason."""
-        return Decision(
-            summary=self.summary("left out", why=why), findings=[self.note(f"left out {self.name!r}: {why}{hint}")]
-        )
+        note = self.note(f"left out {self.name!r}: {why}{hint}", *answer, kind="left out")
+        return Decision(summary=self.summary("left out", why=why), findings=[note])
 
     def summary(
         self,

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from p2p_labeldp.data.user_tables.category_columns import MAX_CATEGORIES, category_column
+from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_column, column_choices, columns_named
 from p2p_labeldp.data.user_tables.column_readings import MISSING, ColumnReading, Floats, is_missing
 from p2p_labeldp.data.user_tables.decimal_signs import decimal_signs
@@ -20,6 +21,7 @@ from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import FIELD, ColumnSummary, Finding, UnsettledTable, quoted
 from p2p_labeldp.data.user_tables.number_columns import number_column
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
+from p2p_labeldp.data.user_tables.records import MAX_FEATURES, check_features
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.errors import ConfigurationError
 
@@ -39,7 +41,7 @@ __all__ = [
 ]
 
 MAX_MISSING = 0.3
-MAX_FEATURES = 10_000
+_MOST_NAMED = 20  # columns that one question names
 
 
 @dataclass(slots=True, kw_only=True)
@@ -99,72 +101,64 @@ def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
         given=choices.decimal,
         separator=rows.separator,
     )
-    found = Features(findings=findings)
+    found, hidden = Features(findings=findings), set(rows.hidden_columns)
     for name, cells in wanted.items():
-        column = Column(
-            name,
-            cells,
-            rows,
-            decimal=decimals.get(name, "."),
-            choice=chosen.get(name, ColumnChoice()),
-            keep=name in kept,
-        )
+        choice = _with_signs(cells, chosen.get(name, ColumnChoice()))
+        column = Column(name, cells, rows, decimal=decimals.get(name, "."), choice=choice, keep=name in kept)
         if name in left_out:
             found.summaries.append(column.summary("left out", why="as asked"))
             continue
-        decision = _hidden(column) if name in rows.hidden_columns and not column.keep else _decided(column)
+        decision = _hidden(column) if name in hidden and not column.keep else _decided(column)
         found.summaries.append(decision.summary)
         found.findings += decision.findings
         if decision.reading is not None:
             found.readings.append(decision.reading)
             for feature, values in zip(decision.reading.features, decision.features, strict=True):
                 found.add(feature, values, name)
+            remedy = f"use fewer rows, or leave columns out, for example with --leave-out {name[:4] + '*'!r}"
+            check_features(len(rows), len(found.columns), remedy)
     found.findings = _grouped(found.findings)
     found.notes = [finding.text for finding in found.findings if not finding.open]
-    _check_feature_count(found, label)
+    if not found.columns and not any(finding.open for finding in found.findings):
+        other = f" other than {label!r}" if label else ""
+        raise ConfigurationError(f"no column{other} can be a feature; add a column whose values vary", field=FIELD)
     return found
 
 
-def _check_feature_count(found: Features, label: str) -> None:
-    if not found.columns and not any(finding.open for finding in found.findings):
-        raise ConfigurationError(
-            f"no column other than {label!r} can be a feature; add a column whose values vary", field=FIELD
-        )
-    if len(found.columns) > MAX_FEATURES:
-        raise ConfigurationError(
-            f"{len(found.columns)} features, but the maximum is {MAX_FEATURES}; leave columns out, for example with "
-            f"--leave-out '{found.source[-1][:4]}*'",
-            field=FIELD,
-        )
+def _with_signs(cells: Cells, choice: ColumnChoice) -> ColumnChoice:
+    """Makes a minus a category, not a gap, in a column of test results such as -, + and ++."""
+    if len(cells.texts) > MAX_CATEGORIES or choice.kind == "number" or any(map(str.isdecimal, cells.texts)):
+        return choice
+    minus: dict[str, str] = {text: text for text in ("-", "--") if text in cells.texts}
+    if minus and any(text.endswith(("+", "+)")) or text.casefold().startswith("pos") for text in cells.texts):
+        return ColumnChoice(kind="category", texts={**minus, **choice.texts})
+    return choice
 
 
 def _hidden(column: Column) -> Decision:
-    why = "it is hidden in the workbook"
     keep, leave_out = ("--keep", column.name), ("--leave-out", column.name)
-    text = f"left out {column.name!r}: {why}; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public"
-    return Decision(summary=column.summary("left out", why=why), findings=[column.note(text, *leave_out)])
+    hint = f"; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public"
+    return column.left_out("it is hidden in the workbook", *leave_out, hint=hint)
 
 
 def _decided(column: Column) -> Decision:
     present = len(column.cells) - column.missing
     if not present:
-        return column.left_out("it is empty")
+        in_workbook = column.rows.lines is not None and not column.rows.separator
+        return column.left_out("it is empty", hint="; if it has formulas, open the workbook and save it" * in_workbook)
     if column.present.sum() == 1 and not column.missing:
         return column.left_out("it never changes")
     if column.missing > MAX_MISSING * len(column.cells) and not column.keep:
-        share = column.missing / len(column.cells)
-        why = f"empty in {share:.0%} of the rows"
-        return Decision(
-            summary=column.summary("left out", why=why),
-            findings=[column.note(why, "--leave-out", column.name, open=True)],
-        )
+        why = f"empty in {column.missing / len(column.cells):.0%} of the rows"
+        question = column.note(why, "--leave-out", column.name, open=True, kind="mostly empty")
+        return Decision(summary=column.summary("left out", why=why), findings=[question])
     decision = None if column.choice.kind == "category" else number_column(column)
     return decision or category_column(column)
 
 
 def _grouped(findings: list[Finding]) -> list[Finding]:
     """Merges the questions about columns with too many empty cells into one question."""
-    empty = [item for item in findings if item.open and item.text.startswith("empty in ")]
+    empty = [item for item in findings if item.kind == "mostly empty"]
     if not empty:
         return findings
     names = [str(item.column) for item in empty]
@@ -172,11 +166,12 @@ def _grouped(findings: list[Finding]) -> list[Finding]:
     if len(empty) == 1:
         text = f"column {names[0]!r} is {empty[0].text}, more than {MAX_MISSING:.0%}; fill it in, or {quoted(answer)}"
     else:
-        listed = ", ".join(f"{name!r} ({item.text.split()[2]})" for name, item in zip(names, empty, strict=True))
+        listed = ", ".join(f"{item.column!r} ({item.text.split()[2]})" for item in empty[:_MOST_NAMED])
+        more = " ..." if len(empty) > _MOST_NAMED else ""
         text = (
-            f"{len(names)} columns are empty in more than {MAX_MISSING:.0%} of the rows: {listed}; fill them in, or"
-            f" {quoted(answer)}"
+            f"{len(names)} columns are empty in more than {MAX_MISSING:.0%} of the rows: {listed}{more}; fill them in,"
+            f" or {quoted(answer[: 2 * _MOST_NAMED])}{more}"
         )
     first = findings.index(empty[0])
-    question = Finding(text=text, column=names[0] if len(names) == 1 else None, answer=answer, open=True)
-    return [*findings[:first], question, *(item for item in findings[first:] if item not in empty)]
+    question = Finding(text=text, column=None if names[1:] else names[0], answer=answer, open=True, kind="mostly empty")
+    return [*findings[:first], question, *(item for item in findings[first:] if item.kind != "mostly empty")]

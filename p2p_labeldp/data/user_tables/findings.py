@@ -27,6 +27,7 @@ class Finding:
         field: Configuration key to name if the question is raised as an error.
         saved: The sentence for files, if ``text`` has a line number or quotes a cell. In a table that is sorted by its
             label, both can reveal labels.
+        kind: What was found, such as ``gaps`` or ``several units``. It stays when the sentence is reworded.
     """
 
     text: str
@@ -36,6 +37,12 @@ class Finding:
     reads_labels: bool = False
     field: str = FIELD
     saved: str = ""
+    kind: str = ""
+
+
+def without_options(text: str) -> str:
+    """Removes the end of a note that suggests options, for a command or function that does not have them."""
+    return re.sub(r"(?:; | \(| Then )[^;(?]*?--(?:read|keep|leave-out)\b.*", "", text)
 
 
 def saved_notes(findings: Iterable[Finding]) -> tuple[str, ...]:

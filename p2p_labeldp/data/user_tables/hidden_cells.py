@@ -8,7 +8,8 @@ from __future__ import annotations
 import io
 import re
 import zipfile
-from collections.abc import Callable
+import zlib
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from xml.parsers import expat
 
@@ -17,6 +18,8 @@ import numpy.typing as npt
 
 _BLOCK = 1 << 20  # bytes that are searched at once
 _OVERLAP = 256  # bytes that the next search sees again, for an attribute at the end of a block
+FAULTY = (expat.ExpatError, zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, LookupError, ValueError)
+"""Errors of a damaged workbook. The last two come from a missing part or a wrong number."""
 _HINTS = [
     re.compile(name + rb"""\s*=\s*["'](?:%b)["']""" % values)
     for name, values in (
@@ -56,13 +59,13 @@ def hidden_in(data: bytes, sheet: str, *, height: int, width: int) -> Hidden | N
         read = _of_excel if "xl/workbook.xml" in archive.namelist() else _of_open_document
         try:
             read(archive, sheet, hidden)
-        except (expat.ExpatError, zipfile.BadZipFile, KeyError, ValueError):  # also a missing part or a wrong number
+        except FAULTY:
             return None
     return hidden
 
 
 def _of_excel(archive: zipfile.ZipFile, sheet: str, hidden: Hidden) -> None:
-    part, line = _part_of(archive, sheet), 0
+    part, line = sheet_parts(archive)[sheet], 0
 
     def element(tag: str, attributes: dict[str, str]) -> None:
         nonlocal line
@@ -73,27 +76,28 @@ def _of_excel(archive: zipfile.ZipFile, sheet: str, hidden: Hidden) -> None:
             hidden.columns[int(attributes["min"]) - 1 : int(attributes["max"])] = True
 
     if _may_hide(archive, part):
-        _parse(archive, part, ("row", "col"), element)
+        parse_xml(archive, part, ("row", "col"), element)
 
 
 def _is_hidden(attributes: dict[str, str], size: str) -> bool:
     return attributes.get("hidden") in ("1", "true") or float(attributes.get(size, 1)) == 0
 
 
-def _part_of(archive: zipfile.ZipFile, sheet: str) -> str:
-    """Returns the name of the file in the archive that holds a sheet."""
-    found: dict[str, str] = {}
+def sheet_parts(archive: zipfile.ZipFile) -> dict[str, str]:
+    """Maps the name of each sheet of an Excel workbook to the file in the archive that holds it."""
+    files = {name.lower(): name for name in archive.namelist()}
+    sheets: dict[str, str] = {}
+    parts: dict[str, str] = {}
 
     def element(tag: str, attributes: dict[str, str]) -> None:
-        if tag == "sheet" and attributes.get("name") == sheet:
-            found["id"] = attributes["id"]
-        elif tag == "Relationship" and attributes.get("Id") == found["id"]:
-            found["target"] = attributes["Target"]
+        if tag == "sheet":
+            sheets[attributes["id"]] = attributes["name"]
+        elif file := files.get("xl/" + attributes["Target"].lower().removeprefix("/").removeprefix("xl/")):
+            parts[attributes["Id"]] = file
 
     for part in ("xl/workbook.xml", "xl/_rels/workbook.xml.rels"):
-        _parse(archive, part, ("sheet", "Relationship"), element)
-    target = "xl/" + found["target"].removeprefix("/").removeprefix("xl/")
-    return {name.lower(): name for name in archive.namelist()}[target.lower()]
+        parse_xml(archive, part, ("sheet", "Relationship"), element)
+    return {name: parts[link] for link, name in sheets.items() if link in parts}
 
 
 def _of_open_document(archive: zipfile.ZipFile, sheet: str, hidden: Hidden) -> None:
@@ -113,21 +117,23 @@ def _of_open_document(archive: zipfile.ZipFile, sheet: str, hidden: Hidden) -> N
             mask[first : passed[tag]] = attributes.get("visibility", "visible") != "visible"
 
     if _may_hide(archive, "content.xml"):
-        _parse(archive, "content.xml", ("table", *masks), element)
+        parse_xml(archive, "content.xml", ("table", *masks), element)
 
 
 def _may_hide(archive: zipfile.ZipFile, part: str) -> bool:
     """Searches the bytes for an attribute that hides. This spares most sheets the parser, which is much slower."""
+    return any(hint.search(block) for block in blocks(archive, part) for hint in _HINTS)
+
+
+def blocks(archive: zipfile.ZipFile, part: str) -> Iterator[bytes]:
+    """Yields the bytes of a file in the archive, in blocks that overlap a little."""
     with archive.open(part) as file:
         text = b""
         while block := file.read(_BLOCK):
-            text = text[-_OVERLAP:] + block
-            if any(hint.search(text) for hint in _HINTS):
-                return True
-    return False
+            yield (text := text[-_OVERLAP:] + block)
 
 
-def _parse(
+def parse_xml(
     archive: zipfile.ZipFile, part: str, tags: tuple[str, ...], element: Callable[[str, dict[str, str]], None]
 ) -> None:
     """Calls ``element`` with the tag and attributes of each element in ``tags``. All names lose their prefix."""

@@ -19,7 +19,15 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.column_readings import MISSING
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short
-from p2p_labeldp.data.user_tables.spellings import abbreviated, folded, merged, mistyped
+from p2p_labeldp.data.user_tables.spellings import (
+    abbreviated,
+    folded,
+    is_slip,
+    merged,
+    mistyped,
+    normalised,
+    plain_number,
+)
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 MAX_MISSING = 0.3
@@ -101,10 +109,12 @@ def examine(
     findings = []
     if missing:
         subject, verb = ("1 row", "takes") if missing == 1 else (f"{missing} rows", "take")
-        findings.append(Finding(text=f"{subject} without a label in {name!r} {verb} no part", column=name))
+        findings.append(
+            Finding(text=f"{subject} without a label in {name!r} {verb} no part", column=name, kind="no label")
+        )
     if word := next(filter(str.isalpha, gaps), None):
         text = f"{word!r} in {name!r} is read as no label, and it is public who has none; if it is a class, name all"
-        findings.append(Finding(text=f"{text} classes with --classes", column=name, reads_labels=True, field=FIELD))
+        findings.append(questions.note("no label", f"{text} classes with --classes"))
     if classes is None:
         space, more = _read(counts, questions)
         findings += more
@@ -112,11 +122,11 @@ def examine(
         space = _given(classes)
     if space is None:
         return Labels(indices=np.full(len(cells), -1), space=None, missing=missing, findings=findings)
-    index = {_normalised(label): i for i, label in enumerate(space.classes)}
-    unknown = sorted(text for text in counts if _normalised(text) not in index)
+    index = {normalised(label): i for i, label in enumerate(space.classes)}
+    unknown = sorted(text for text in counts if normalised(text) not in index)
     if unknown:
         findings.append(questions.unknown(unknown, space.classes))
-    places = [index.get(_normalised(text), -1) if text in counts else -1 for text in meant]
+    places = [index.get(normalised(text), -1) if text in counts else -1 for text in meant]
     indices = np.array(places, dtype=np.int64)[cells.codes]
     return Labels(indices=indices, space=None if unknown else space, missing=missing, findings=findings)
 
@@ -141,44 +151,42 @@ class _Questions:
         """Returns the ``--read`` arguments that replace ``text`` by ``reading``."""
         return "--read", f"{self.name}:{text}={reading}"
 
-    def _question(self, text: str, answer: tuple[str, str], field: str = FIELD) -> Finding:
-        return Finding(text=text, column=self.name, answer=answer, open=True, reads_labels=True, field=field)
+    def note(self, kind: str, text: str, *answer: str, open: bool = False, field: str = FIELD) -> Finding:
+        """Returns a note or question that depends on single labels."""
+        return Finding(text=text, column=self.name, answer=answer, open=open, reads_labels=True, field=field, kind=kind)
 
     def unknown(self, texts: list[str], classes: Sequence[str]) -> Finding:
         """Returns a question about labels that are not among the given classes."""
         text = f"{texts[0][:40]!r} in column {self.name!r} is not one of {', '.join(classes)}; correct it, or add it"
-        return self._question(text, self.read(texts[0], ""), CLASSES)
+        return self.note("unknown class", text, *self.read(texts[0], ""), open=True, field=CLASSES)
 
     def one_or_two(self, text: str, other: str) -> Finding:
         """Returns a question on whether two labels that differ only in upper and lower case mean the same class."""
         answer = self.read(text, other)
-        found = f"column {self.name!r} has the classes {other!r} and {text!r}"
-        return self._question(f"{found}; if they are the same class, add {quoted(answer)}; if not, rename one", answer)
+        found = f"column {self.name!r} has the classes {other!r} and {text!r}; if they are the same class"
+        return self.note("spelling", f"{found}, add {quoted(answer)}; if not, rename one", *answer, open=True)
 
     def mistyped(self, text: str, meant: str, rows: int) -> Finding:
         """Returns a question about a label that looks like a typing error or abbreviation of the class ``meant``."""
         answer = self.read(text, meant)
         often = f"once, in {self.place(text)}" if rows == 1 else f"in {rows} rows, first in {self.place(text)}"
         options = f"{quoted(answer)}, or {quoted(self.read(text, text))} if it is a class"
-        return self._question(f"label {text!r} occurs {often}; did you mean {meant!r}? Then {options}", answer)
+        sure = is_slip(text, meant) or abbreviated([text, meant])  # otherwise only the user can answer
+        asked = f"label {text!r} occurs {often}; did you mean {meant!r}? Then {options}"
+        return self.note("typing error", asked, *(answer if sure else ()), open=True)
 
     def rare(self, text: str, rows: int) -> Finding:
         """Returns a note that a class has few rows, with the options that merge or remove it."""
         often = f"1 row ({self.place(text)})" if rows == 1 else f"{rows} rows"
-        return Finding(
-            text=f"label {text!r} has {often}: every further class needs more noise for all labels; "
-            f"{quoted(self.read(text, 'OTHER'))} merges it into class OTHER, {quoted(self.read(text, ''))} leaves "
-            "it out",
-            column=self.name,
-            reads_labels=True,
-            field=FIELD,
-        )
+        merge, drop = quoted(self.read(text, "OTHER")), quoted(self.read(text, ""))
+        cost = f"label {text!r} has {often}: every further class needs more noise for all labels"
+        return self.note("rare class", f"{cost}; {merge} merges it into class OTHER, {drop} leaves it out")
 
 
 def _given(classes: tuple[str, ...]) -> LabelSpace:
     with renaming_field({"label space": CLASSES}):
         space = LabelSpace(classes=classes)
-    if len({_normalised(label) for label in classes}) < len(classes):
+    if len({normalised(label) for label in classes}) < len(classes):
         raise ConfigurationError("two classes differ only in case or spaces; name each once", field=CLASSES)
     return space
 
@@ -186,7 +194,7 @@ def _given(classes: tuple[str, ...]) -> LabelSpace:
 def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | None, list[Finding]]:
     """Derives the classes from the labels. Returns the classes (None if ambiguous), and notes and questions."""
     name, rows = questions.name, sum(counts.values())
-    numeric = all(_number(text) is not None for text in counts)
+    numeric = all(plain_number(text) is not None for text in counts)
     same, ambiguous = ({}, []) if numeric else merged(counts)
     classes = _ordered(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
     if len(classes) == 1:
@@ -201,13 +209,10 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
         )
     words = abbreviated(classes)
     findings = [questions.one_or_two(text, other) for text, other in ambiguous if text not in words]
-    findings += [
-        Finding(text=f"label {text!r} is read as {meant!r}", column=name, reads_labels=True, field=FIELD)
-        for text, meant in same.items()
-    ]
+    findings += [questions.note("spelling", f"label {text!r} is read as {meant!r}") for text, meant in same.items()]
     if numeric:
-        spelling = {_normalised(text): text for text in counts}  # an option has to name a text of the table
-        same = {text: spelling[_normalised(text)] for text in counts}
+        spelling = {normalised(text): text for text in counts}  # an option has to name a text of the table
+        same = {text: spelling[normalised(text)] for text in counts}
     by_class: Counter[str] = Counter()
     for text in sorted(counts):
         by_class[same.get(text, text)] += counts[text]
@@ -223,23 +228,9 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
         f"classes {', '.join(short(one, 40) for one in classes)}: taken from column {name!r}, so it is public that "
         "they occur; to avoid this, name them with --classes"
     )
-    return LabelSpace(classes=classes), [Finding(text=public, column=name), *findings]
+    return LabelSpace(classes=classes), [Finding(text=public, column=name, kind="classes"), *findings]
 
 
 def _ordered(numbers: Iterable[str]) -> tuple[str, ...]:
     """Returns the distinct numbers as normalised texts, in increasing order."""
-    return tuple(sorted({_normalised(text) for text in numbers}, key=float))
-
-
-def _normalised(cell: str) -> str:
-    """Normalises a label, so that 1, 1.0 and 01 are equal, and so are Yes, yes and YES."""
-    number = _number(cell)
-    return folded(cell) if number is None else f"{number:.15g}"
-
-
-def _number(text: str) -> float | None:
-    try:
-        value = float(text)
-    except ValueError:
-        return None
-    return value if abs(value) < 1e15 and "_" not in text else None
+    return tuple(sorted({normalised(text) for text in numbers}, key=float))

@@ -1,37 +1,44 @@
-"""Reads numeric columns, including cells with units, limits such as <0.3, and codes for missing values."""
+"""Reads numeric columns, including cells with units, limits such as <0.3, and codes for missing values.
+
+``number_column`` decides on a reading, and ``known_numbers`` applies a saved one. Both give the notes of ``_notes``.
+"""
 
 from __future__ import annotations
 
 import datetime
 import re
+from typing import TypeAlias
 
 import msgspec
 import numpy as np
 
 from p2p_labeldp.data.user_tables.category_columns import category_column
 from p2p_labeldp.data.user_tables.choices import READ
-from p2p_labeldp.data.user_tables.column_readings import UNKNOWN, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.column_readings import MISSING_NUMBERS, UNKNOWN, Floats, NumberColumn
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.missing_codes import missing_codes
-from p2p_labeldp.data.user_tables.number_formats import Number, number
+from p2p_labeldp.data.user_tables.number_formats import SAME_UNIT as SAME_UNIT
+from p2p_labeldp.data.user_tables.number_formats import Number, number, unit_of
 from p2p_labeldp.errors import ConfigurationError
 
+_Forms: TypeAlias = dict[int, Number | None]
 _CODE = re.compile(r"^(\d+[eE]\d+|0\d\d+)$", re.MULTILINE)
 """Names that look like numbers: room 1E2, product 0100. Programs write a number's exponent with a sign."""
 MAX_CODES = 20  # different texts, up to which codes are categories
 DATES = (36_526, 54_789)  # 2000 to 2049, as spreadsheets count days
 MAX_DAYS = 4_400  # twelve years: incomes and postal codes of this size usually differ by more
-SAME_UNIT = {"eur": "€", "usd": "$", "gbp": "£", "jpy": "¥", "inr": "₹", "μg": "µg"}
+_COMMON = 0.3  # share of the rows above which a word or code is no exception
 
 
 def number_column(column: Column) -> Decision | None:
     """Reads a column as numbers, or returns None if it holds something else."""
-    reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_replacements(column))
+    reading = NumberColumn(name=column.name, decimal=column.decimal, texts=_replacements(column), unit="")
+    reading, labelled = _with_value_labels(column, reading)
     values = reading.values(column.cells)
-    unusual = _unusual(column, values)
-    if column.choice.kind != "number" and not _is_numeric(column, unusual):
+    unusual = _unusual(column, reading, values)
+    if column.choice.kind != "number" and not _is_numeric(column, values, unusual):
         return None
     words = [code for code, form in unusual.items() if form is None]
     if words:
@@ -40,47 +47,87 @@ def number_column(column: Column) -> Decision | None:
         decision = _codes(column)
         if decision is not None:
             return decision
-    units = _units(column, unusual)
-    if any(finding.open for finding in units):
-        return Decision(summary=column.summary("left out", why="it has several units"), findings=units)
-    return _numbers(column, reading, values, [*units, *_limits(column, unusual)])
+    return _numbers(column, reading, values, unusual, labelled)
 
 
-def _numbers(column: Column, reading: NumberColumn, values: Floats, findings: list[Finding]) -> Decision:
-    """Converts a numeric column to a feature, or leaves it out if it is an identifier."""
-    name = column.name
+def known_numbers(column: Column, reading: NumberColumn) -> tuple[list[Floats], list[Finding]]:
+    """Converts a column by a saved reading. Returns its features, and notes and questions."""
+    reading, labelled = _with_value_labels(column, reading)
+    values = reading.values(column.cells, column.decimal)
+    findings = [*labelled, *_notes(column, reading, values, _unusual(column, reading, values))]
+    if (gaps := np.isnan(values)).any():
+        text = f"{column.name!r}: gaps are filled with {reading.median:.6g} in {column.places(gaps)}"
+        findings.append(column.note(text, kind="gaps"))
+    return reading.columns(column.cells, values), findings
+
+
+def _numbers(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms, notes: list[Finding]) -> Decision:
+    """Converts a numeric column to a feature, or leaves it out if it is an identifier or has several units."""
+    name, rows = column.name, len(column.cells)
     known = ~np.isnan(values)
-    distinct = values[known]
-    absent = int(column.counts[~known].sum()) - column.missing  # words that mean a missing value
+    distinct, gaps = values[known], int(column.counts[~known].sum())
     if not len(distinct):
         return column.left_out("it is empty")
-    rows = len(column.cells)
-    if not column.keep:
+    unit = min((form.unit for form in unusual.values() if form and form.unit), default="")
+    if not column.keep and not unit:
         if is_identifier(name, distinct, rows=rows):
             return column.left_out("an identifier", hint=f" ({quoted(['--keep', name])} if it is not one)")
         if len(distinct) == rows - column.missing and may_be_identifier(distinct):
-            findings.append(
-                column.note(
-                    f"{name!r} has a different whole number in every row, like an identifier: features are public; "
-                    f"{quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
-                )
-            )
-    gaps = column.missing + absent
+            text = f"{name!r} has a different whole number in every row, like an identifier: features are public"
+            options = f"{quoted(['--leave-out', name])} takes it out, {quoted(['--keep', name])} if it is a measurement"
+            notes.append(column.note(f"{text}; {options}", kind="identifier"))
     if gaps:
-        findings.append(
-            column.note(f"{name!r}: {gaps} gap{'s' if gaps > 1 else ''} filled with the median, and marked in a column")
-        )
-    findings += [*_missing_codes(column, values), *_dates(column, distinct)]
+        text = f"{name!r}: {gaps} gap{'s' if gaps > 1 else ''} filled with the median, and marked in a column"
+        notes.append(column.note(text, kind="gaps"))
     by_row = values[column.cells.codes]
-    median = float(np.median(by_row[~np.isnan(by_row)] if gaps else by_row)) + 0.0  # rows can have both -0 and 0
-    reading = msgspec.structs.replace(reading, median=median, marked=gaps > 0)
-    extremes = float(distinct.min()) + 0.0, float(distinct.max()) + 0.0
+    reading = msgspec.structs.replace(
+        reading,
+        median=float(np.median(by_row[~np.isnan(by_row)] if gaps else by_row)) + 0.0,  # rows can have both -0 and 0
+        marked=gaps > 0,
+        unit=unit,
+        range=(float(distinct.min()) + 0.0, float(distinct.max()) + 0.0),
+    )
+    notes += [*_notes(column, reading, values, unusual), *_dates(column, distinct)]
+    if questions := [finding for finding in notes if finding.open]:
+        return Decision(summary=column.summary("left out", why="it has several units"), findings=questions)
     return Decision(
-        summary=column.summary("number", extremes=extremes, missing=absent),
+        summary=column.summary("number", extremes=reading.range, missing=gaps - column.missing),
         reading=reading,
         features=reading.columns(column.cells, values),
-        findings=findings,
+        findings=notes,
     )
+
+
+def _notes(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms) -> list[Finding]:
+    """Returns a note on each value that is changed or doubtful, and a question about several units."""
+    name, outside = column.name, reading.outside(values)
+    notes = [*_units(column, reading, values, unusual), *_limits(column, values, unusual)]
+    if reading.range and outside.any():
+        text = f"{name!r}: {values[outside][0]:.15g} is far outside {reading.range[0]:.6g} to {reading.range[1]:.6g}"
+        return [*notes, column.note(f"{text}, the known range: {column.places(outside)}", kind="outside")]
+    return [*notes, *_missing_codes(column, reading, values)]
+
+
+def _with_value_labels(column: Column, reading: NumberColumn) -> tuple[NumberColumn, list[Finding]]:
+    """Reads the value labels of a scale, such as 0 = 'no pain' and 10 = 'worst pain', as their numbers.
+
+    A label stays a word if its number lies apart from the others, as 99 = 'refused' does.
+    """
+    labels = column.rows.value_labels.get(column.name)
+    values = reading.values(column.cells) if labels else np.zeros(0)
+    if not labels or (not reading.range and len(values := values[np.isfinite(values)]) < 2):
+        return reading, []
+    low, high = reading.range or (float(values.min()), float(values.max()))
+    step, settled = max(1.0, (high - low) / 10), reading.texts.keys() | column.choice.texts.keys()
+    scale = {
+        text: value
+        for text, value in sorted(labels.items())
+        if low - step <= value <= high + step and (value >= 0 or low < 0)
+        if text not in settled and text.casefold() not in MISSING_NUMBERS
+    }
+    listed = ", ".join(f"{text!r} as {value:.15g}" for text, value in scale.items())
+    note = column.note(f"{column.name!r}: value labels are read as their numbers, {listed}", kind="value labels")
+    return msgspec.structs.replace(reading, texts={**scale, **reading.texts}), [note] if scale else []
 
 
 def _replacements(column: Column) -> dict[str, float | None]:
@@ -95,43 +142,50 @@ def _replacements(column: Column) -> dict[str, float | None]:
     return found
 
 
-def _unusual(column: Column, values: Floats) -> dict[int, Number | None]:
+def _unusual(column: Column, reading: NumberColumn, values: Floats) -> _Forms:
     """Finds the texts that are not plain numbers. Maps the index of each to its parsed form, or to None for a word."""
-    found: dict[int, Number | None] = {}
+    found: _Forms = {}
     if column.cells.plain and not (values == UNKNOWN).any():
         return found
-    for code in np.flatnonzero(column.present).tolist():
+    for code in np.flatnonzero(~np.isnan(values)).tolist():
         text = column.cells.texts[code]
         if values[code] == UNKNOWN:
             found[code] = None
-        elif not text.replace(".", "", 1).isdecimal() and text not in column.choice.texts:
-            form = number(text, column.decimal)
+        elif not text.replace(".", "", 1).isdecimal() and text not in reading.texts:
+            form = number(text, "")
             if form is not None and (form.limit or form.unit):
                 found[code] = form
     return found
 
 
-def _is_numeric(column: Column, unusual: dict[int, Number | None]) -> bool:
-    """Whether a column holds numbers: at least half of its rows have plain ones, or all have a unit or currency."""
-    rows = len(column.cells) - column.missing
-    odd = int(column.counts[list(unusual)].sum()) if unusual else 0
-    return 2 * odd <= rows or all(form is not None and form.unit for form in unusual.values())
+def _is_numeric(column: Column, values: Floats, unusual: _Forms) -> bool:
+    """Whether at least half of the rows with a value have numbers. Words such as 'unknown' count for neither side.
+
+    Texts with a unit can be categories too, such as '5 mg' beside 'placebo'. They are numbers if many of them differ.
+    """
+    units = {code: form.unit for code, form in unusual.items() if form and form.unit}
+    measured = len(units) == len(unusual) or len(units) > MAX_CODES
+    odd = [code for code in unusual if code not in units or not (measured or units[code] == "%")]
+    return 2 * int(column.counts[odd].sum()) <= int(column.counts[~np.isnan(values)].sum())
 
 
 def _question(column: Column, words: list[int]) -> Decision:
     """Leaves out a numeric column that also contains words, with a question to the user."""
     name, text = column.name, column.cells.texts[words[0]]
     more = "" if len(words) == 1 else f" and {len(words) - 1} other text{'s' * (len(words) > 2)}"
-    kinds = int(column.present.sum())
-    categories = f", {column.say_read('category')}" if kinds <= MAX_CODES else ""
+    few = int(column.present.sum()) <= MAX_CODES
+    categories = f", {column.say_read('category')}" if few else ""
     texts = sorted(column.cells.texts[code] for code in words[:MAX_CODES])
     answers = [argument for word in texts for argument in column.read_as(f"{word}=")]
+    if few and column.counts[words].sum() > _COMMON * len(column.cells) and column.choice.kind is None:
+        answers = list(column.read_as("category"))
     finding = column.note(
         f"column {name!r} holds numbers, but {text[:40]!r} in {column.place(words[0])}{more}; put a number or nothing"
-        f" there, {column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}",
+        f" there; or {column.say_read(f'{text}=')} if it is missing{categories}, or {quoted(['--leave-out', name])}",
         *(answers if len(words) <= MAX_CODES else ("--leave-out", name)),
         open=True,
         saved="its numbers are mixed with texts",
+        kind="words",
     )
     return Decision(summary=column.summary("left out", why="it mixes numbers with texts"), findings=[finding])
 
@@ -149,7 +203,7 @@ def _codes(column: Column) -> Decision | None:
         decision = category_column(column)
         hint = f"{column.say_read('number')} reads numbers"
         text = f"{column.name!r}: {found[0]!r} is read as a name; {hint}"
-        decision.findings.append(column.note(text, saved=f"its codes are read as names; {hint}"))
+        decision.findings.append(column.note(text, saved=f"its codes are read as names; {hint}", kind="codes"))
         return decision
     if any(code[0] != "0" for code in found):
         return column.left_out(
@@ -158,45 +212,39 @@ def _codes(column: Column) -> Decision | None:
     return None
 
 
-def _units(column: Column, unusual: dict[int, Number | None]) -> list[Finding]:
-    first: dict[str, int] = {}
-    for code, form in unusual.items():
-        if form is not None and form.unit:
-            first.setdefault(SAME_UNIT.get(form.unit.casefold(), form.unit.casefold()), code)
-    if not first:
-        return []
-    one, *others = first.values()
-    text = column.cells.texts[one]
-    if not others:
-        form = unusual[one]
-        assert form is not None
-        saved = "its numbers are read without their unit"
-        return [column.note(f"{column.name!r}: {text!r} is read as {form.value:.15g}", saved=saved)]
-    other = others[0]
-    return [
-        column.note(
-            f"column {column.name!r} has several units: {text!r} in {column.place(one)} and"
-            f" {column.cells.texts[other]!r} in {column.place(other)}; convert them to one,"
-            f" or {quoted(['--leave-out', column.name])}",
-            *("--leave-out", column.name),
-            open=True,
-            saved="it has several units",
-        )
+def _units(column: Column, reading: NumberColumn, values: Floats, unusual: _Forms) -> list[Finding]:
+    name, texts = column.name, column.cells.texts
+    spelt = {form.unit: code for code, form in reversed(unusual.items()) if form and form.unit}
+    codes = sorted({unit_of(unit): spelt[unit] for unit in sorted(spelt, key=lambda unit: -spelt[unit])}.values())
+    if len(codes) > 1:
+        found = " and ".join(f"{texts[code]!r} in {column.place(code)}" for code in codes[:2])
+        text = f"column {name!r} has several units: {found}; convert them to one; or {quoted(['--leave-out', name])}"
+        return [column.note(text, "--leave-out", name, open=True, saved="it has several units", kind="several units")]
+    saved = "its numbers are read without their unit"
+    notes = [
+        column.note(f"{name!r}: {texts[i]!r} is read as {values[i]:.15g}", saved=saved, kind="unit") for i in codes
     ]
+    if reading.range and reading.range[1] > 1 and unit_of(reading.unit or "") == "%":
+        bare = np.isfinite(values)
+        bare[list(unusual)] = False
+        if bare.any() and 0 < values[bare].max() <= 1:
+            doubt = "it is in percent, but its numbers without % are at most 1; if they are fractions, multiply by 100"
+            notes.append(column.note(f"{name!r}: {doubt}: {column.places(bare)}", saved=doubt, kind="fractions"))
+    return notes
 
 
-def _limits(column: Column, unusual: dict[int, Number | None]) -> list[Finding]:
+def _limits(column: Column, values: Floats, unusual: _Forms) -> list[Finding]:
     codes = [code for code, form in unusual.items() if form is not None and form.limit]
     if not codes:
         return []
-    form, text = unusual[codes[0]], column.cells.texts[codes[0]]
-    assert form is not None
+    text = column.cells.texts[codes[0]]
     more = "" if len(codes) == 1 else f", and {len(codes) - 1} other text{'s' * (len(codes) > 2)} alike"
     return [
         column.note(
-            f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {form.value:.15g}{more};"
+            f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more};"
             f" {column.say_read(f'{text}=')} reads it as missing",
             saved=f"a limit or estimate is read as its number in {column.how_often(codes)}",
+            kind="limit",
         )
     ]
 
@@ -210,33 +258,24 @@ def _dates(column: Column, values: Floats) -> list[Finding]:
     return [
         column.note(
             f"{column.name!r}: {first:.0f} to {last:.0f} can be dates of a spreadsheet, {days[0]} to {days[1]}; they"
-            f" are read as a number of days, and {quoted(['--leave-out', column.name])} removes them"
+            f" are read as a number of days; {quoted(['--leave-out', column.name])} removes them",
+            kind="dates",
         )
     ]
 
 
-def _missing_codes(column: Column, values: Floats) -> list[Finding]:
+def _missing_codes(column: Column, reading: NumberColumn, values: Floats) -> list[Finding]:
     """Returns a note for each value, such as 999, that may be a code for a missing value."""
-    numbers = missing_codes(values[~np.isnan(values)])
-    if not numbers:
-        return []
-    suspects = [
-        code
-        for code in np.flatnonzero(~np.isnan(values)).tolist()
-        if column.cells.texts[code] not in column.choice.texts
-    ]
-    findings = []
+    known, findings = values[np.isfinite(values)], []
+    numbers = missing_codes(known)
     for value in numbers:
-        codes = [code for code in suspects if values[code] == value]
+        codes = [i for i in np.flatnonzero(values == value).tolist() if column.cells.texts[i] not in reading.texts]
         if not codes:
             continue
-        others = values[[code for code in suspects if values[code] not in numbers]]
-        text = min(column.cells.texts[code] for code in codes)
-        findings.append(
-            column.note(
-                f"{column.name!r}: {text} in {column.how_often(codes)}, all others are {others.min():.15g} to"
-                f" {others.max():.15g}; a code for missing? Then {column.say_read(f'{text}=')}",
-                *column.read_as(f"{text}="),
-            )
-        )
+        others, text = known[~np.isin(known, numbers)] + 0.0, min(column.cells.texts[code] for code in codes)
+        # -1 and 88 are often real values. A code in many rows says something, and the column would be lost with it.
+        sure = (abs(value) > 90 or value == -9) and column.counts[codes].sum() <= _COMMON * len(column.cells)
+        found = f"{text} in {column.how_often(codes)}, all others are {others.min():.15g} to {others.max():.15g}"
+        asked = f"{column.name!r}: {found}; a code for missing? Then {column.say_read(f'{text}=')}"
+        findings.append(column.note(asked, *(column.read_as(f"{text}=") if sure else ()), kind="missing code"))
     return findings

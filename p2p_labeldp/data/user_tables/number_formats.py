@@ -37,6 +37,13 @@ _GROUPED = {
 such as dates and IP addresses, are not numbers."""
 _SPACED = re.compile(rf"\d{{1,3}}([{_SPACES}]\d{{3}})+([.,]\d*)?")
 _EITHER = re.compile(r"(?!0)\d{1,3}([.,])\d{3}")
+_LONGEST = 200  # characters of a number; the time of ``_TEXT`` grows faster than the length
+_SAME_UNITS = (
+    "€ eur euro, $ usd, £ gbp, ¥ jpy, ₹ inr, % percent prozent, kg kilogram kilograms, g gram grams, μg ug mcg, lb lbs,"
+    " μmol umol, μl ul, u iu ie, s sec seconds, min minutes, h hr hrs hours std, d day days tag tage,"
+    " wk wks week weeks wochen, month months monat monate, y yr yrs year years j jahr jahre ans años anni"
+)
+SAME_UNIT = {name: group.split()[0] for group in _SAME_UNITS.split(",") for name in group.split()}
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +68,7 @@ def number(text: str, decimal: str) -> Number | None:
         text: Text of a cell.
         decimal: The decimal sign, ``.`` or ``,``; empty to infer it from ``text``.
     """
-    found = _TEXT.fullmatch(text if text.isascii() else unicodedata.normalize("NFKC", text))  # wide digits
+    found = _parts(text)
     if found is None:
         return None
     exponent = found["exponent"] or ""
@@ -74,8 +81,20 @@ def number(text: str, decimal: str) -> Number | None:
         return None
     if brackets or signs[:1] not in ([], ["+"]):
         value = -value
-    unit = found["money"] or found["money2"] or found["unit"] or ""
+    unit = found["money"] or found["money2"] or found["unit"] or found["percent"] or ""
     return Number(value, found["limit"] or found["more"] or "", unit)
+
+
+def unit_of(spelling: str) -> str:
+    """Returns one spelling for all names of a unit: lbs and lb, EUR and €, mg/dL and mg / dl."""
+    parts = "".join(unicodedata.normalize("NFKC", spelling).casefold().split()).split("/")
+    return "/".join(SAME_UNIT.get(part.rstrip("."), part) for part in parts)
+
+
+def _parts(text: str) -> re.Match[str] | None:
+    """Matches the parts of a number. Runs of spaces are shortened first, because ``_TEXT`` would try all splits."""
+    text = " ".join((text if text.isascii() else unicodedata.normalize("NFKC", text)).split())  # NFKC: wide digits
+    return _TEXT.fullmatch(text) if len(text) <= _LONGEST else None
 
 
 def _value(digits: str, decimal: str, exponent: str) -> float | None:
@@ -145,7 +164,7 @@ def _add_evidence(text: str, seen: Signs) -> None:
     if _EITHER.fullmatch(text):
         digits, exponent = text, None
     else:
-        found = _TEXT.fullmatch(text)
+        found = _parts(text)
         if found is None:
             return
         digits, exponent = found["digits"], found["exponent"]

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from itertools import takewhile
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.column_readings import is_missing, missing_texts
+from p2p_labeldp.data.user_tables.column_readings import MISSING_NUMBERS, NumberColumn, is_missing, missing_texts
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.spellings import folded
 
@@ -56,17 +57,21 @@ def real_rows(
         notes.append(f"line {_places(lines[remarks])} is left out: it has one text only, like a heading or footnote")
         is_data[remarks] = False
     for row in np.flatnonzero(is_data)[:2].tolist():
-        text = _second_header(columns, row)
+        text = _words_for_numbers(columns, row, slice(row + 1, row + 51))
         if text is None:
             break
         notes.append(f"line {lines[row]} is left out: {text[:40]!r} belongs to a second header or to units")
         is_data[row] = False
     totals = {row: columns[0][row] for row in _summaries(columns) if is_data[row]}
-    for row in np.flatnonzero(is_data)[::-1][:_LAST].tolist():
-        text = totals.get(row) or _total(columns, row)
-        if text is None:
+    last = np.flatnonzero(is_data)[::-1][:_LAST].tolist()
+    marked = list(takewhile(lambda row: row in totals or total_word(columns, row) is not None, last))
+    for row in marked:
+        if not (text := totals.get(row) or _total(columns, row, is_data & (np.arange(len(lines)) < marked[-1]))):
             break
         totals[row] = text
+    if last and not totals and _words_for_numbers(columns, last[0], slice(max(0, last[0] - 50), last[0])):
+        notes.append(f"line {lines[last[0]]} is left out: it is below the table, and has texts in place of all numbers")
+        is_data[last[0]] = False
     if rows := sorted(totals):
         notes.append(
             f"line {_places(lines[rows])} is left out: {totals[rows[0]][:40]!r} shows that it is a row of totals or"
@@ -120,25 +125,42 @@ def _summaries(columns: list[Cells]) -> list[int]:
     ]
 
 
-def _second_header(columns: list[Cells], row: int) -> str | None:
-    """Detects a row with words in the numeric columns, such as a row of units. Returns one of the words, or None."""
+def _words_for_numbers(columns: list[Cells], row: int, others: slice) -> str | None:
+    """Detects a row with words where ``others`` have numbers, such as a row of units. Returns one of them, or None."""
     words = []
     for column in columns:
-        sample = [text for text in column[row + 1 : row + 51] if not is_missing(text)]
+        sample = [text for text in column[others] if not is_missing(text)]
         if not sample or sum(number(text, "") is not None for text in sample) < 0.8 * len(sample):
             continue
         text = column[row]
         if number(text, "") is not None:
             return None
-        if not is_missing(text):
+        if not is_missing(text) and text.casefold() not in MISSING_NUMBERS:
             words.append(text)
     return words[0] if len(words) > 1 else None
 
 
-def _total(columns: list[Cells], row: int) -> str | None:
-    """Returns the word, such as 'Total', that marks a row of totals; None for an ordinary row."""
+def total_word(columns: list[Cells], row: int) -> Cells | None:
+    """Returns the column in which only this row has a word such as 'Total', or None."""
+    marked = (column for column in columns if folded(column[row]).rstrip(":") in TOTALS)
+    return next((column for column in marked if np.count_nonzero(column.codes == column.codes[row]) == 1), None)
+
+
+def _total(columns: list[Cells], row: int, above: npt.NDArray[np.bool_]) -> str | None:
+    """Returns the word that marks a row of totals; None for a person, whose fitness can be 'average' too.
+
+    In a row of totals the word stands among numbers, or a column that is always filled is empty, or the numbers add up.
+    """
+    marked, agree = total_word(columns, row), []
+    if marked is None or not above.any():
+        return None
+    leads = marked is next(column for column in columns if column[row])
     for column in columns:
-        text = column[row]
-        if folded(text).rstrip(":") in TOTALS and np.count_nonzero(column.codes == column.codes[row]) == 1:
-            return text
-    return None
+        values = NumberColumn(name="", decimal="").values(column)[column.codes]
+        known = values[above & np.isfinite(values)]
+        lacks = leads and not column[row] and not missing_texts(column)[column.codes][above].any()
+        if lacks or (column is marked and 2 * len(known) > above.sum()):
+            return marked[row]
+        if len(known) and np.isfinite(values[row]):
+            agree.append(np.isclose(values[row], [known.sum(), known.mean(), np.median(known)], 0.01, 0.05).any())
+    return marked[row] if 2 * sum(agree) > len(agree) else None

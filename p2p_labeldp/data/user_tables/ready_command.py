@@ -18,17 +18,12 @@ ROUNDS = 4
 
 def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
     """Returns the user's options for reading a table, plus the options that ``findings`` suggest."""
-    leave_out, read = list(choices.leave_out), list(choices.read)
-    decimal = choices.decimal
+    given = {"--leave-out": [*choices.leave_out], "--read": [*choices.read], "--decimal": [choices.decimal or ""]}
     for finding in findings:
         for option, value in zip(finding.answer[::2], finding.answer[1::2], strict=True):
-            if option == "--leave-out" and value not in leave_out:
-                leave_out.append(value)
-            elif option == "--read" and value not in read:
-                read.append(value)
-            elif option == "--decimal":
-                decimal = value
-    return replace(choices, leave_out=tuple(leave_out), read=tuple(read), decimal=decimal)
+            given.get(option, []).append(value)
+    leave_out, read = (tuple(dict.fromkeys(given[option])) for option in ("--leave-out", "--read"))
+    return replace(choices, leave_out=leave_out, read=read, decimal=given["--decimal"][-1] or None)
 
 
 def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]) -> tuple[Look, Choices]:
@@ -65,11 +60,11 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
         return later
 
     last, chosen = settled(first, choices, look_again)
-    unread = {one.column for one in first.questions}
-    findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in (None, *unread)))
+    unread = {None, *(one.column for one in first.questions)}
+    findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in unread))
     if last.table is not None:
         revealing = diagnostics(last.table.features, last.table.names, last.table.labels)
-        findings.update(dict.fromkeys(Finding(text=text, reads_labels=True) for text in revealing))
+        findings.update(dict.fromkeys(Finding(text=text, reads_labels=True, kind="disclosure") for text in revealing))
     return replace(first, findings=tuple(findings)), None if last.questions else chosen
 
 

@@ -14,7 +14,10 @@ from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_CELLS = 60_000_000
-"""Maximum of rows times columns. Reading 40 million cells takes 1.6 GB, and a run needs about as much again."""
+"""Maximum of rows times columns or features. Reading 40 million cells takes 1.6 GB, a run as much again."""
+MAX_COLUMNS = 50_000
+"""Maximum number of columns, with those that are left out. Each takes time, however few rows it has."""
+MAX_FEATURES = 10_000
 MAX_ROWS = 2_000_000
 """Maximum number of rows. The time for clustering grows with its square, to about two minutes at this limit."""
 
@@ -71,13 +74,22 @@ def collected(parts: Iterable[Part], width: int) -> Records:
 
 def check_size(rows: int, columns: int) -> None:
     """Refuses a table that would need too much memory or time."""
-    possible = min(MAX_ROWS, MAX_CELLS // columns)
+    if columns > MAX_COLUMNS:
+        raise ConfigurationError(f"{columns:,} columns; the maximum is {MAX_COLUMNS:,}; remove some", field=FIELD)
+    possible = min(MAX_ROWS, MAX_CELLS // max(1, columns))
     if rows > possible:
         raise ConfigurationError(
             f"{rows:,} rows of {columns} columns; the maximum for so many columns is {possible:,} rows; take a random "
             "sample of the rows, or remove columns from the file",
             field=FIELD,
         )
+
+
+def check_features(rows: int, features: int, remedy: str) -> None:
+    """Refuses a matrix of features that would need too much memory."""
+    if features > (possible := min(MAX_FEATURES, MAX_CELLS // max(1, rows))):
+        problem = f"more than {possible:,} features, the maximum for {rows:,} rows (each category is a feature)"
+        raise ConfigurationError(f"{problem}; {remedy}", field=FIELD)
 
 
 def _regular(

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.spellings import folded
+
+_MOST_PLACES = 10  # lines that one message names
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,6 +26,7 @@ class Rows:
         lines: Line on which each row ends, counted from 1 at the top of the file; None if there is no file.
         hidden_rows: Indices of the rows that a workbook hides, by hand or by a filter.
         hidden_columns: Names of the columns that a workbook hides.
+        value_labels: By column, the number behind each text that a statistics file shows in its place.
     """
 
     names: list[str]
@@ -31,19 +36,35 @@ class Rows:
     lines: Sequence[int] | None = None
     hidden_rows: Sequence[int] = ()
     hidden_columns: tuple[str, ...] = ()
+    value_labels: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
+    _exact: dict[str, int] = field(init=False, repr=False, compare=False, default_factory=dict)
+    _loose: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
 
     def __post_init__(self) -> None:
-        """Converts columns that were given as lists of texts to ``Cells``."""
+        """Converts columns that were given as lists of texts to ``Cells``, and indexes the names."""
         columns = [column if isinstance(column, Cells) else Cells.of(column) for column in self.columns]
         object.__setattr__(self, "columns", columns)
+        for place, name in enumerate(self.names):
+            self._exact.setdefault(name, place)
+            self._loose[folded(name)] = None if folded(name) in self._loose else name
 
     def place(self, row: int) -> str:
         """Returns the location of a row for a message, such as "line 7". ``row`` counts from 0."""
         return f"row {row + 1}" if self.lines is None else f"line {self.lines[row]}"
 
+    def places(self, chosen: npt.NDArray[np.bool_]) -> str:
+        """Returns the locations of the first rows that a mask selects, such as "line 7, line 9"."""
+        rows = np.flatnonzero(chosen)
+        more = f" and {len(rows) - _MOST_PLACES:,} more" if len(rows) > _MOST_PLACES else ""
+        return ", ".join(map(self.place, rows[:_MOST_PLACES].tolist())) + more
+
+    def find(self, name: str) -> str | None:
+        """Returns a column's name as the table spells it, or None. Case and spaces count only where they must."""
+        return name if name in self._exact else self._loose.get(folded(name))
+
     def column(self, name: str) -> Cells:
         """Returns the cells of the column with this name, which must exist."""
-        return self.columns[self.names.index(name)]
+        return self.columns[self._exact[name]]
 
     def visible(self) -> Rows:
         """Returns the table without its hidden rows."""

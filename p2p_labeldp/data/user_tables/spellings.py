@@ -5,6 +5,7 @@ No result depends on the order in which the texts are given, because that is the
 
 from __future__ import annotations
 
+import re
 import unicodedata
 from collections import defaultdict
 from collections.abc import Collection, Mapping
@@ -23,6 +24,21 @@ def folded(text: str) -> str:
     """Normalises a text for comparison. Ignores case, extra spaces, a final full stop and full-width forms."""
     text = unicodedata.normalize("NFKC", text)
     return " ".join(text.split()).casefold().rstrip(".") or text
+
+
+def plain_number(text: str) -> float | None:
+    """Returns the value of a text such as 1, 1.0 or 01, or None for any other text."""
+    try:
+        value = float(text)
+    except ValueError:
+        return None
+    return value if abs(value) < 1e15 and "_" not in text else None
+
+
+def normalised(text: str) -> str:
+    """Normalises a class or category, so that 1, 1.0 and 01 are equal, and so are Yes, yes and YES."""
+    value = plain_number(text)
+    return folded(text) if value is None else f"{value:.15g}"
 
 
 def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, str]]]:
@@ -69,6 +85,18 @@ def mistyped(counts: Mapping[str, int]) -> list[tuple[str, str]]:
                 found.append((text, other))
                 break
     return found
+
+
+def is_slip(text: str, meant: str) -> bool:
+    """Returns whether a pair from ``mistyped`` is a word with a letter dropped, added or swapped, as in 'femle'.
+
+    Other pairs often have two meanings: IIIA and IIIB, mar and may, typical and atypical.
+    """
+    pairs = zip(re.findall(r"\w+", text), re.findall(r"\w+", meant), strict=False)
+    one, other = next((pair for pair in pairs if folded(pair[0]) != folded(pair[1])), ("", ""))
+    is_word = other.isalpha() and other[1:].islower() and not re.fullmatch(r"(?i)[ivx]+[a-d]?", other)
+    one, other = one.casefold(), other.casefold()
+    return is_word and one[0] == other[0] and (len(one) != len(other) or sorted(one) == sorted(other))
 
 
 def _one_letter_apart(one: str, other: str) -> bool:

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import io
+import re
 import tempfile
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 
-from p2p_labeldp.data.user_tables.cells import Cells, Encoder
+from p2p_labeldp.data.user_tables.cells import Cells, Encoder, cleaned
 from p2p_labeldp.data.user_tables.file_kinds import Content
 from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.data.user_tables.records import check_size
@@ -18,6 +20,9 @@ from p2p_labeldp.data.user_tables.table_layout import unique
 from p2p_labeldp.errors import ConfigurationError
 
 _READERS = {"spss": "read_sav", "stata": "read_dta", "sas": "read_sas7bdat", "sas-transport": "read_xport"}
+_DATE_FORMAT = re.compile(r"DATE|TIME|YY|^%-?[td]")  # of SPSS, SAS and Stata
+_Column: TypeAlias = tuple[str, Cells | str, dict[str, float]]
+"""Name of a column, its cells or the reason why it has none, and the number of each value label."""
 
 
 def read_statistics_file(content: Content) -> Rows:
@@ -26,14 +31,18 @@ def read_statistics_file(content: Content) -> Rows:
     Raises:
         ConfigurationError: The file is damaged or too large, or the library for its kind is not installed.
     """
-    columns = _of_arrow(content) if content.kind in ("parquet", "feather") else _of_statistics(content)
-    if not columns or not len(columns[0][1]):
-        raise ConfigurationError("the file has no rows; each person needs one row", field=FIELD)
-    names, notes = unique([" ".join(name.split()) for name, _ in columns])
-    return Rows(names=names, columns=[cells for _, cells in columns], separator="", notes=notes)
+    found = _of_arrow(content) if content.kind in ("parquet", "feather") else _of_statistics(content)
+    left_out = [f"left out {name!r}: {cells}" for name, cells, _ in found if isinstance(cells, str)]
+    columns = [cells for _, cells, _ in found if isinstance(cells, Cells)]
+    if not columns or not len(columns[0]):
+        raise ConfigurationError("the file has no rows of single values; each person needs one row", field=FIELD)
+    used = [(" ".join(str(name).split()), labels) for name, cells, labels in found if isinstance(cells, Cells)]
+    names, notes = unique([name for name, _ in used])
+    value_labels = {name: labels for name, (_, labels) in zip(names, used, strict=True) if labels}
+    return Rows(names=names, columns=columns, separator="", notes=[*left_out, *notes], value_labels=value_labels)
 
 
-def _of_arrow(content: Content) -> list[tuple[str, Cells]]:
+def _of_arrow(content: Content) -> list[_Column]:
     try:
         import pyarrow
         from pyarrow import feather, parquet
@@ -48,45 +57,56 @@ def _of_arrow(content: Content) -> list[tuple[str, Cells]]:
         else:
             table = feather.read_table(source)
             check_size(table.num_rows, table.num_columns)
-    except pyarrow.ArrowException as exc:
+        table.validate(full=True)
+        return [(name, _encoded(column), {}) for name, column in zip(table.column_names, table.columns, strict=True)]
+    except (pyarrow.ArrowException, OSError, UnicodeError) as exc:
         raise _damaged(content) from exc
-    return [(name, _encoded(table.column(name))) for name in table.column_names]
 
 
-def _encoded(column: Any) -> Cells:
-    """Converts an Arrow column to ``Cells``, using Arrow's own dictionary encoding."""
+def _encoded(column: Any) -> Cells | str:
+    """Converts an Arrow column to ``Cells``, using Arrow's own dictionary encoding. Otherwise returns the reason."""
     whole = column.combine_chunks()
-    if not hasattr(whole, "indices"):
-        whole = whole.dictionary_encode()
-    values = [*whole.dictionary.to_pylist(), None]
-    codes = whole.indices.fill_null(len(values) - 1).to_numpy(zero_copy_only=False)
+    try:
+        whole = whole if hasattr(whole, "indices") else whole.dictionary_encode()
+        values = [*whole.dictionary.to_pylist(), None]
+    except (NotImplementedError, OverflowError, ValueError):  # lists and records; dates after the year 9999
+        return f"its values, of type {str(column.type)[:40]!r}, are no single numbers, texts or valid dates"
+    codes = whole.indices.cast("int32").fill_null(len(values) - 1).to_numpy(zero_copy_only=False)
     encoder = Encoder()
     encoder.add(values)
     return encoder.cells().rows(codes.astype(np.int32))
 
 
-def _of_statistics(content: Content) -> list[tuple[str, Cells]]:
+def _of_statistics(content: Content) -> list[_Column]:
     try:
         import pyreadstat
     except ImportError as exc:
         raise _missing("statistics", "a file of SPSS, Stata or SAS") from exc
-    read = getattr(pyreadstat, _READERS[content.kind])
+    read, dates = partial(getattr(pyreadstat, _READERS[content.kind]), output_format="dict"), []
     with tempfile.TemporaryDirectory() as scratch:  # the library reads files only
         path = Path(scratch, "table")
         path.write_bytes(content.data)
         try:
             _, about = read(str(path), metadataonly=True)
             check_size(about.number_rows or 0, about.number_columns or 0)
-            values, about = read(str(path), output_format="dict")
-        except (pyreadstat.ReadstatError, pyreadstat.PyreadstatError) as exc:
+            try:
+                values, about = read(str(path))
+            except OverflowError:
+                values, about = read(str(path), disable_datetime_conversion=True)
+                dates = [
+                    name for name, form in about.original_variable_types.items() if _DATE_FORMAT.search(form or "")
+                ]
+        except (pyreadstat.ReadstatError, pyreadstat.PyreadstatError, ValueError) as exc:
             raise _damaged(content) from exc
-    found = []
+    found: list[_Column] = [(name, "it holds dates, and a date of the file is out of range", {}) for name in dates]
     for name, column in values.items():
-        encoder = Encoder()
-        cells = column if isinstance(column, list) else column.tolist()
-        labels = about.variable_value_labels.get(name, {})
-        encoder.add([labels.get(cell, cell) for cell in cells] if labels else cells)
-        found.append((name, encoder.cells()))
+        if name not in dates:
+            encoder = Encoder()
+            cells = column if isinstance(column, list) else column.tolist()
+            labels = about.variable_value_labels.get(name, {})
+            encoder.add([labels.get(cell, cell) for cell in cells] if labels else cells)
+            numbers = {cleaned(text): float(value) for value, text in labels.items() if not isinstance(value, str)}
+            found.append((name, encoder.cells(), numbers))
     return found
 
 

@@ -21,12 +21,14 @@ from p2p_labeldp.data.user_tables.column_readings import TableReading
 from p2p_labeldp.data.user_tables.findings import FIELD, ColumnSummary, Finding, UnsettledTable, saved_notes
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table_layout import unique
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
 
 NAME = "own data"
 MIN_ROWS = 10
 """Minimum number of rows with a label. Fewer are not enough to form a cluster and to test a model."""
+_CATEGORICAL = ("categor", "enum")  # types of columns in pandas and polars
 _LAYOUT = "remarks on the form of the file, such as titles or totals that were left out, are on the screen only"
 
 
@@ -153,7 +155,9 @@ def look(path: str | Path, *, label: str | None = None, choices: Choices | None 
 def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
     """Examines a table that is already in memory; see ``look``."""
     chosen, hidden = chosen_rows(rows, choices)
-    notes = [*(Finding(text=note, saved=_LAYOUT) for note in rows.notes), *hidden]
+    if len(chosen) == 1:
+        raise ConfigurationError(f"the table has 1 row; {MIN_ROWS} or more are needed", field=FIELD)
+    notes = [*(Finding(text=note, saved=_LAYOUT, kind="layout") for note in rows.notes), *hidden]
     if label is None:
         found = feature_columns.examine(chosen, label="", choices=choices)
         findings = (*notes, *found.findings)
@@ -178,7 +182,9 @@ def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: S
         )
     findings = [*notes, *about_labels.findings, *found.findings]
     if found.columns:
-        findings += [Finding(text=text) for text in disclosure_warnings.warnings(rows, found, label=label)]
+        findings += [
+            Finding(text=text, kind="disclosure") for text in disclosure_warnings.warnings(rows, found, label=label)
+        ]
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )
@@ -216,19 +222,23 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
         ConfigurationError: The shapes do not match, a feature value is missing, or the classes are invalid.
     """
     cells = [_text(one) for one in np.asarray(labels, dtype=object).ravel().tolist()]
-    names = getattr(features, "columns", None)
+    if hasattr(features, "toarray"):
+        raise ConfigurationError("a sparse matrix given; use X.toarray()", field="X")
+    rows = rows_of(features) if hasattr(features, "columns") else None
     try:
-        table = np.asarray(features, dtype=np.float64 if names is None else object)
+        table = np.asarray(features if rows is None else (), dtype=np.float64)
     except (TypeError, ValueError) as exc:
         raise ConfigurationError("numbers are needed; give a data frame if some columns have text", field="X") from exc
-    if table.ndim != 2 or not table.size or len(table) != len(cells):
-        raise ConfigurationError(
-            f"shapes {table.shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y"
-        )
+    shape = table.shape if rows is None else (len(features), len(rows.names))  # type: ignore[arg-type]  # a frame
+    if len(shape) != 2 or 0 in shape or shape[0] != len(cells):
+        raise ConfigurationError(f"shapes {shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y")
     try:
-        if names is not None:
+        if rows is not None:
+            kinds = zip(rows.names, getattr(features, "dtypes", ()), strict=False)
+            read = tuple(f"{name}:category" for name, kind in kinds if str(kind).lower().startswith(_CATEGORICAL))
+            label = unique([*rows.names, "y"])[0][-1]  # a feature can be called y
             found = _examine(
-                rows_of(features), Cells.of(cells), label="y", choices=Choices(classes=classes, decimal=".")
+                rows, Cells.of(cells), label=label, choices=Choices(classes=classes, decimal=".", read=read)
             )
             if found.table is None:
                 raise UnsettledTable(found.findings)
@@ -250,13 +260,13 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
 
 
 def rows_of(frame: Any) -> Rows:
-    """Converts a data frame to a table of texts, so that it is read like a file."""
-    columns = [Cells.of([_text(cell) for cell in column]) for column in np.asarray(frame, dtype=object).T.tolist()]
-    return Rows(names=[str(name) for name in frame.columns], columns=columns, separator=";", notes=[])
+    """Converts a data frame to a table of texts, so that it is read like a file. Each column keeps its own type."""
+    series = [one for _, one in frame.items()] if hasattr(frame, "items") else [frame[name] for name in frame.columns]
+    columns = [Cells.of(map(_text, one.to_list() if hasattr(one, "to_list") else one)) for one in series]
+    return Rows(names=unique([str(name) for name in frame.columns])[0], columns=columns, separator=";", notes=[])
 
 
 def _text(value: object) -> str:
-    """Converts a value to the text of a cell. None, NaN and the NA of pandas become an empty text."""
-    if value is None or str(value) == "<NA>" or value != value:
-        return ""
-    return str(value).strip()
+    """Converts a value to the text of a cell. None, NaN, and the NA and NaT of pandas become an empty text."""
+    text = str(value).strip()
+    return "" if text == "<NA>" or (text in ("None", "nan", "NaN", "NaT") and not isinstance(value, str)) else text

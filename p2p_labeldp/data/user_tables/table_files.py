@@ -8,6 +8,7 @@ from p2p_labeldp.data.user_tables.choices import Choices
 from p2p_labeldp.data.user_tables.csv_reader import parse
 from p2p_labeldp.data.user_tables.file_kinds import content
 from p2p_labeldp.data.user_tables.rows import Rows
+from p2p_labeldp.data.user_tables.table_layout import Known
 
 ENDINGS = (
     *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
@@ -16,13 +17,13 @@ ENDINGS = (
 """File name suffixes of tables."""
 
 
-def read(path: str | Path, *, choices: Choices | None = None, label: str | None = None) -> Rows:
+def read(path: str | Path, *, choices: Choices | None = None, label: Known = None) -> Rows:
     """Reads a text file, workbook or statistics file as a table of texts. The file's content decides the format.
 
     Args:
         path: The file.
         choices: The user's options for reading it.
-        label: Column of the label, if known. It helps to find the header and the sheet.
+        label: Column of the label, or several known columns. They help to find the header and the sheet.
 
     Raises:
         ConfigurationError: The file is unreadable or ambiguous. The message says what to do.

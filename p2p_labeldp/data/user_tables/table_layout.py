@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from statistics import multimode
+from typing import TypeAlias
 
 import numpy as np
 import numpy.typing as npt
@@ -15,13 +17,16 @@ from p2p_labeldp.data.user_tables.findings import FIELD
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, is_numbered, may_be_identifier
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.other_lines import real_rows
-from p2p_labeldp.data.user_tables.records import Part, Record, Records, collected
+from p2p_labeldp.data.user_tables.records import Part, Record, Records, check_size, collected
 from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
 
 SAMPLE = 200  # lines by which separator and header are found
 MOST_ABOVE = 20  # records above the header, at most
 ROW_NAMES = "row name"
+_PROSE = re.compile(r"\w:? \w|^```")
+Known: TypeAlias = str | Sequence[str] | None
+"""The name or names of columns that a header is known to have."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -54,24 +59,20 @@ class Table:
     places: Sequence[int] = ()
 
 
-def header_of(records: Sequence[tuple[int, Record]], width: int, label: str | None = None) -> Header:
+def header_of(records: Sequence[tuple[int, Record]], width: int, label: Known = None) -> Header:
     """Finds the header among the first records.
 
-    The header is the first record with several fields that contains ``label``. Failing that, it is the first record
-    that looks like column names (``_can_be_header``), or otherwise the very first record.
+    Only the records with the most names of ``label`` count. The header is the first that looks like column names,
+    unless a fuller one follows: then the first is a title. If none looks like names, it is the first of them.
 
     Args:
         records: The first records that are not empty, with their lines.
         width: Number of fields of most records.
-        label: A column that the header is known to have.
+        label: The columns that the header is known to have.
     """
-    cells = [[" ".join(_text(cell).split()) for cell in record] for _, record in records]
-    candidates = list(enumerate(cells[:MOST_ABOVE]))
-    place = None
-    if label is not None:
-        place = next((i for i, names in candidates if len(names) > 1 and folded(label) in map(folded, names)), None)
-    if place is None:
-        place = next((i for i, names in candidates if _can_be_header(names, width, first=i == 0)), 0)
+    check_size(0, width)
+    cells = [[" ".join(_text(cell).split()) for cell in record] for _, record in records[: MOST_ABOVE + 1]]
+    place = _header_place(cells, width, label)
     names = cells[place]
     if names and all(number(name, "") for name in names if name):
         raise ConfigurationError(
@@ -84,11 +85,30 @@ def header_of(records: Sequence[tuple[int, Record]], width: int, label: str | No
             f"the header is in line {records[place][0]}; line {records[0][0]} ({first[:40]!r}) is taken for a"
             " title above it"
         )
-    width, below = len(names), cells[place + 1 :]
+    width, below = len(names), [record for _, record in records[place + 1 :]]
     longer = width > 1 and names[-1] != "" and multimode(map(len, below))[:1] == [width + 1]
-    if longer and any(any(record[width:]) for record in below):  # otherwise a separator ends each row
-        names = [ROW_NAMES, *names]
+    if longer and any(_text(cell) for record in below for cell in record[width:]):
+        names = [ROW_NAMES, *names]  # otherwise a separator ends each row
     return Header(place=place, line=records[place][0], names=names, notes=notes, longer_rows=longer)
+
+
+def names_found(record: Record, known: Known) -> int:
+    """Counts the known names in a record."""
+    wanted = {folded(name) for name in ([known] if isinstance(known, str) else known or ())}
+    return len(wanted and wanted.intersection(folded(cell) for cell in record if isinstance(cell, str)))
+
+
+def _header_place(cells: list[list[str]], width: int, known: Known) -> int:
+    hits = [names_found(names, known) if len(names) > 1 else 0 for names in cells[:MOST_ABOVE]]
+    best = [i for i, count in enumerate(hits) if count == max(hits)]
+    likely = (i for i in best if _can_be_header(cells[i], width, first=i == best[0]))
+    first = next(likely, best[0])
+    filled = sum(map(bool, cells[first][1:])) + 1  # a column of row numbers often has no name
+    for later in likely if filled < width else ():
+        above_numbers = any(number(cell, "") for record in cells[later + 1 : later + 2] for cell in record)
+        if sum(map(bool, cells[later])) > filled and (max(hits) or (later <= first + 2 and above_numbers)):
+            return later
+    return first
 
 
 def _can_be_header(names: list[str], width: int, *, first: bool) -> bool:
@@ -147,8 +167,7 @@ def _further_field(found: Records, names: list[str]) -> str:
     elif not distinct or is_numbered(names[0]) or not _like_row_names(first):
         return "the rows end with a separator and the header does not: the empty last field is no column"
     raise ConfigurationError(
-        "the header has one field fewer than the rows, and it is not certain which column has no name; add a name at"
-        " the start of the header line if the first field names the row, otherwise at its end",
+        "the header has one name too few; add it at the start if the first field names the row, otherwise at the end",
         field=FIELD,
     )
 
@@ -170,34 +189,38 @@ def _below(parts: Iterable[Part], line: int) -> Iterator[Part]:
 
 
 def _footers(found: Records, width: int, separator: str) -> list[str]:
-    """Returns a note on skipped footers: lines below the table with a single text, such as its source.
+    """Returns a note on skipped footers: lines below the table, such as its source.
 
-    Raises an error for any other line that does not have ``width`` fields.
+    Raises an error for any other line that does not have ``width`` fields, such as a last row that was cut off.
     """
     last = int(found.lines[-1]) if len(found.lines) else 0
-    wrong = [
-        (line, record)
-        for line, record in found.ragged
-        if line < last
-        or sum(bool(_text(cell)) for cell in record) > 1
-        or (width == 2 and not _text(record[0]).startswith("```"))
-    ]
+
+    def is_footer(record: Record) -> bool:
+        texts = [text for text in map(_text, record) if text]
+        if len(texts) == 1 and width != 2:
+            return True
+        numbers = [number(text, "") is not None for text in texts]
+        apart = found.ragged[0][0] > last + 1  # an empty line lies between
+        return not any(numbers[:1] if apart else numbers) and (apart or any(map(_PROSE.search, texts)))
+
+    wrong = [(line, record) for line, record in found.ragged if line < last or not last or not is_footer(record)]
     if wrong:
         line, record = wrong[0]
         more = f" ({len(wrong) - 1} other lines have the same problem)" if len(wrong) > 1 else ""
+        remedy = f"put quotes around a field that holds a {separator}" if len(record) > width else "add what is missing"
         raise ConfigurationError(
-            f"line {line} has {len(record)} field{'s' if len(record) > 1 else ''} and the header {width}{more}; put "
-            f"quotes around a field that holds a {separator}, or correct the line",
+            f"line {line} has {len(record)} field{'s' if len(record) > 1 else ''} and the header {width}{more}; "
+            f"{remedy}, or remove the line",
             field=FIELD,
         )
     line, record = found.ragged[0]
-    text = next(_text(cell) for cell in record if _text(cell))
+    text = next(filter(None, map(_text, record)), "")
     return [f"line {line} ({text[:40]!r}) is left out: it is below the table"]
 
 
 def unique(names: list[str]) -> tuple[list[str], list[str]]:
     """Makes repeated column names unique by appending a number. Returns the names, and a note for each change."""
-    taken, found, notes = set(names), [], []
+    taken, found, notes = Counter(names), [], []
     seen: Counter[str] = Counter()
     for name in names:
         seen[name] += 1
@@ -207,9 +230,7 @@ def unique(names: list[str]) -> tuple[list[str], list[str]]:
         number = seen[name]
         while f"{name} {number}" in taken:
             number += 1
-        taken.add(f"{name} {number}")
+        taken[f"{name} {number}"] = 1
         found.append(f"{name} {number}")
-        notes.append(
-            f"{name!r} is the name of {names.count(name)} columns; one of them is called '{name} {number}' here"
-        )
+        notes.append(f"{name!r} is the name of {taken[name]} columns; one of them is called {found[-1]!r} here")
     return found, notes

@@ -3,39 +3,43 @@
 from __future__ import annotations
 
 import io
-import re
-import zipfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from itertools import compress, islice
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from p2p_labeldp.data.user_tables.cells import Percent
 from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content
 from p2p_labeldp.data.user_tables.findings import FIELD
-from p2p_labeldp.data.user_tables.hidden_cells import hidden_in
-from p2p_labeldp.data.user_tables.records import MAX_CELLS, Part
+from p2p_labeldp.data.user_tables.hidden_cells import FAULTY, hidden_in
+from p2p_labeldp.data.user_tables.records import Part, check_size
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.data.user_tables.spellings import folded
-from p2p_labeldp.data.user_tables.table_layout import SAMPLE, header_of, table_of
+from p2p_labeldp.data.user_tables.sheet_surveys import Survey, surveys
+from p2p_labeldp.data.user_tables.table_layout import SAMPLE, Known, header_of, names_found, table_of
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from python_calamine import CalamineSheet, CalamineWorkbook
 
 _PART = 500  # rows that are converted at once
-_UNCHECKED = "if rows or columns are hidden, they are read too; to have them found, save the workbook anew as .xlsx"
-_DIMENSION = re.compile(rb'<dimension ref="(?:[A-Z]+\d+:)?([A-Z]+)(\d+)"')
+_UNCHECKED = (
+    "if rows or columns are hidden, they are read too, and a cell that shows 35% is 0.35; to have both found, save the"
+    " workbook anew as .xlsx"
+)
+_FREE_CELLS = 4_000_000  # area up to which a sheet may be almost empty; each cell of it takes 32 bytes
+_SPARSE = 100  # largest ratio of a larger area to its cells with a value
 
 
-def read_workbook(content: Content, *, sheet: str | None, label: str | None, classes: Sequence[str] = ()) -> Rows:
+def read_workbook(content: Content, *, sheet: str | None, label: Known, classes: Sequence[str] = ()) -> Rows:
     """Reads one sheet of a workbook as a table of texts.
 
     Args:
         content: The workbook.
         sheet: Name of the sheet; None if only one has a table, or only one has the label's column.
-        label: Column that holds the label, if known.
+        label: Column that holds the label, or several columns that the table should have.
         classes: The classes that the user gives.
 
     Raises:
@@ -43,11 +47,16 @@ def read_workbook(content: Content, *, sheet: str | None, label: str | None, cla
     """
     from python_calamine import CalamineError, CalamineWorkbook, PasswordError
 
-    _check_size(content)
+    surveyed: dict[str, Survey] = {}
+    with suppress(*FAULTY):  # also the binary formats
+        surveyed = surveys(content.data, sheet)
+    for name, survey in surveyed.items():
+        _check_size(name, survey)
     try:
         book = CalamineWorkbook.from_filelike(io.BytesIO(content.data))
         found, notes = _sheet(book, sheet, label)
-        return _table(content, found, label, classes, notes)
+        rows = _table(content, found, label, classes, surveyed.get(found.name))
+        return replace(rows, notes=[*notes, *rows.notes])
     except PasswordError as exc:
         raise ConfigurationError(
             f"{content.name!r} is protected by a password; save a copy without one", field=FIELD
@@ -58,7 +67,7 @@ def read_workbook(content: Content, *, sheet: str | None, label: str | None, cla
         ) from exc
 
 
-def _sheet(book: CalamineWorkbook, name: str | None, label: str | None) -> tuple[CalamineSheet, list[str]]:
+def _sheet(book: CalamineWorkbook, name: str | None, label: Known) -> tuple[CalamineSheet, list[str]]:
     from python_calamine import SheetVisibleEnum
 
     names = book.sheet_names
@@ -69,7 +78,8 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: str | None) -> tuple
     sheets = [book.get_sheet_by_name(sheet) for sheet in names]
     tables = [sheet for sheet in sheets if sheet.height > 1 and sheet.width > 1]
     if label is not None and len(tables) > 1:
-        tables = [sheet for sheet in tables if _has_column(sheet, label)] or tables
+        hits = [max(names_found(row, label) for row in islice(sheet.iter_rows(), SAMPLE)) for sheet in tables]
+        tables = [sheet for sheet, count in zip(tables, hits, strict=True) if count == max(hits)]
     if not tables:
         raise ConfigurationError("the workbook has no sheet with a table; a header and rows are needed", field=FIELD)
     if len(tables) > 1:
@@ -83,27 +93,21 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: str | None) -> tuple
     return tables[0], [note] if len(names) > 1 else []
 
 
-def _has_column(sheet: CalamineSheet, label: str) -> bool:
-    first = islice(sheet.iter_rows(), SAMPLE)
-    return any(isinstance(cell, str) and folded(cell) == folded(label) for row in first for cell in row)
-
-
-def _table(content: Content, sheet: CalamineSheet, label: str | None, classes: Sequence[str], notes: list[str]) -> Rows:
-    sample = [
-        (number, row)
-        for number, row in enumerate(islice(sheet.iter_rows(), (sheet.start[0] if sheet.start else 0) + SAMPLE), 1)
-        if any(cell != "" for cell in row)
-    ]
+def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequence[str], survey: Survey | None) -> Rows:
+    first_rows = islice(sheet.iter_rows(), sheet.start[0] + SAMPLE) if sheet.start else ()
+    sample = [(number, row) for number, row in enumerate(first_rows, 1) if any(cell != "" for cell in row)]
+    if not sample:
+        raise ConfigurationError(f"sheet {sheet.name!r} is empty; choose the one with the table", field=SHEET)
     header = header_of(sample, sheet.width, label)
-    found = table_of(_parts(sheet), header, separator="", classes=classes)
     height, width = (last + 1 for last in sheet.end or (0, 0))
-    hidden = hidden_in(content.data, sheet.name, height=height, width=width)
     first = width - len(header.names)  # records begin with the first column that is used
-    rows = Rows(
-        names=found.names, columns=found.columns, lines=found.lines.tolist(), separator="", notes=[*notes, *found.notes]
-    )
+    found = table_of(_parts(sheet, (survey or Survey()).percent, first), header, separator="", classes=classes)
+    hidden = hidden_in(content.data, sheet.name, height=height, width=width)
+    rows = Rows(names=found.names, columns=found.columns, lines=found.lines.tolist(), separator="", notes=found.notes)
+    if hidden is None or survey is None:
+        rows = replace(rows, notes=[*rows.notes, _UNCHECKED])
     if hidden is None:
-        return replace(rows, notes=[*rows.notes, _UNCHECKED])
+        return rows
     return replace(
         rows,
         hidden_rows=np.flatnonzero(hidden.rows[found.lines - 1]).tolist(),
@@ -111,32 +115,27 @@ def _table(content: Content, sheet: CalamineSheet, label: str | None, classes: S
     )
 
 
-def _parts(sheet: CalamineSheet) -> Iterator[Part]:
-    rows, line = sheet.iter_rows(), 0  # empty rows above the table are among them
+def _parts(sheet: CalamineSheet, percent: Mapping[int, list[int]], first: int) -> Iterator[Part]:
+    rows: Iterator[list[Any]] = sheet.iter_rows()  # empty rows above the table are among them
+    line = 0
     while part := list(islice(rows, _PART)):
+        for number, row in enumerate(part, line + 1) if percent else ():
+            for place in (column - first for column in percent.get(number, ())):
+                if 0 <= place < len(row) and type(row[place]) in (int, float):
+                    row[place] = Percent(row[place])
         yield part, np.arange(line + 1, line + len(part) + 1, dtype=np.int64)
         line += len(part)
 
 
-def _check_size(content: Content) -> None:
+def _check_size(name: str, survey: Survey) -> None:
     """Refuses a sheet whose used area is too large. One stray cell can make it so."""
-    if not content.data.startswith(b"PK"):
-        return
-    with zipfile.ZipFile(io.BytesIO(content.data)) as archive:
-        for name in archive.namelist():
-            if not (name.startswith("xl/worksheets/") and name.endswith(".xml")):
-                continue
-            with archive.open(name) as file:
-                found = _DIMENSION.search(file.read(4096))
-            if found is None:
-                continue
-            letters, height = found[1].decode(), int(found[2])
-            width = 0
-            for letter in letters:
-                width = 26 * width + ord(letter) - ord("A") + 1
-            if width * height > MAX_CELLS:
-                raise ConfigurationError(
-                    f"a sheet reaches to cell {letters}{height}, which makes more than {MAX_CELLS:,} cells; delete "
-                    "the empty rows and columns after the table, or save it as CSV",
-                    field=FIELD,
-                )
+    if survey.height * survey.width > max(_FREE_CELLS, _SPARSE * survey.cells):
+        letters, rest = "", survey.width
+        while rest:
+            letters, rest = chr(ord("A") + (rest - 1) % 26) + letters, (rest - 1) // 26
+        raise ConfigurationError(
+            f"sheet {name!r} reaches to cell {letters}{survey.height}, but is almost empty; delete the rows and columns"
+            " after the table",
+            field=FIELD,
+        )
+    check_size(survey.height - 1, survey.width)

@@ -3,6 +3,7 @@
 import msgspec
 import numpy as np
 import pytest
+from contracts.tables import noted
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, TableReading, ready_command
@@ -59,7 +60,7 @@ def test_one_column_settles_the_decimal_sign_of_another(tmp_path):
     cells = {"leucocytes": lambda i: ["4.100", "12.800"][i % 2], "crp": lambda i: f"{i % 9},5"}
     found = looked(tmp_path, cells, separator=";")
     assert (column(found, "leucocytes").minimum, column(found, "leucocytes").maximum) == (4100, 12800)
-    assert "'4.100' in 'leucocytes' is read as 4100, because 'crp' has '0,5'" in texts(found)
+    assert ("decimal sign", "leucocytes") in noted(found)
 
 
 def test_limits_are_numbers_only_among_numbers(tmp_path):
@@ -67,21 +68,23 @@ def test_limits_are_numbers_only_among_numbers(tmp_path):
         tmp_path, {"crp": lambda i: "<0.3" if i % 5 == 0 else i / 4, "urine": lambda i: ["neg", "1+", "2+"][i % 3]}
     )
     assert column(found, "crp").minimum == 0.25
-    assert "'crp': '<0.3' in 12 rows is read as 0.3" in texts(found)
+    assert ("limit", "crp") in noted(found)
     assert column(found, "urine").categories == ("1+", "2+", "neg")
 
 
 def test_two_units_in_one_column_are_a_question(tmp_path):
     found = looked(tmp_path, {"weight": lambda i: f"{60 + i} {'lb' if i == 7 else 'kg'}"})
     assert [question.answer for question in found.questions] == [("--leave-out", "weight")]
-    assert "'60 kg' in line 2 and '67 lb' in line 9" in texts(found)
+    assert ("several units", "weight", 2, 9) in noted(found)
 
 
-@pytest.mark.parametrize(("code", "noted"), [("999", True), ("-9", True), ("9999", True), ("71", False)])
-def test_codes_for_missing_values_are_noted_and_can_be_read_so(tmp_path, code, noted):
+@pytest.mark.parametrize(
+    ("code", "known"), [*((code, True) for code in ("999", "-9", "888", "7777", "-1")), ("71", False)]
+)
+def test_codes_for_missing_values_are_noted_and_can_be_read_so(tmp_path, code, known):
     cells = {"score": lambda i: code if i % 20 == 0 else 1 + i % 60}
     found = looked(tmp_path, cells)
-    assert ("a code for missing?" in texts(found)) == noted
+    assert (("missing code", "score") in noted(found)) == known
     read = looked(tmp_path, cells, choices=Choices(read=(f"score:{code}=",)))
     assert (column(read, "score").maximum, column(read, "score").missing) == (60, 3)
 
@@ -104,7 +107,7 @@ def test_a_mistyped_label_is_a_question_that_names_its_line(tmp_path):
     found = looked(tmp_path, cells)
     [question] = found.questions
     assert question.reads_labels
-    assert "'il' occurs once, in line 33; did you mean 'ill'?" in question.text
+    assert (("typing error", "state", 33) in noted(found), question.answer) == (True, ("--read", "state:il=ill"))
     for reading, classes in (("ill", ("ill", "well")), ("il", ("il", "ill", "well"))):
         settled = looked(tmp_path, cells, choices=Choices(read=(f"state:il={reading}",)))
         assert settled.table.label_space.classes == classes
@@ -127,8 +130,7 @@ def test_lines_that_describe_no_person_are_left_out(tmp_path):
         below="age,bmi,state\nyears: 60,,\n".splitlines()[0] + "\nTotal,1440,\n",
     )
     assert (odd.table.features == plain.table.features).all()
-    for part in ("the header is in line 3", "the header is repeated in line 64", "line 65 is left out: 'Total'"):
-        assert part in texts(odd)
+    assert {("layout", None, 3, 1), ("layout", None, 64), ("layout", None, 65)} <= noted(odd)
 
 
 def test_a_line_of_units_is_left_out(tmp_path):
@@ -137,7 +139,7 @@ def test_a_line_of_units_is_left_out(tmp_path):
     path.write_text(f"{header}\nyears,kg/m2,\n{rest}")
     found = user_tables.look(path, label="state")
     assert len(found.table) == ROWS
-    assert "line 2 is left out: 'years' belongs to a second header or to units" in texts(found)
+    assert ("layout", None, 2) in noted(found)
 
 
 def test_row_names_of_r_are_recognised(tmp_path):
@@ -242,7 +244,7 @@ def test_suggested_answers_join_short_forms_with_their_words(tmp_path):
 
 
 def test_a_rare_class_among_numbers_is_named(tmp_path):
-    assert "label '9.0' has 1 row (line 7)" in texts(looked(tmp_path, {"state": lambda i: 9.0 if i == 5 else i % 2}))
+    assert ("rare class", "state", 7) in noted(looked(tmp_path, {"state": lambda i: 9.0 if i == 5 else i % 2}))
 
 
 def test_one_look_shows_what_a_question_hides_and_what_reveals_the_label(tmp_path):
@@ -288,7 +290,7 @@ def test_names_stay_with_their_columns_if_rows_have_a_further_field(tmp_path, he
     ],
 )
 def test_a_further_field_that_can_be_at_either_end_is_a_question(tmp_path, header, row):
-    with pytest.raises(ConfigurationError, match="not certain which column has no name; add a name"):
+    with pytest.raises(ConfigurationError, match="one name too few"):
         user_tables.read(with_longer_rows(tmp_path, header, row))
 
 
@@ -305,5 +307,5 @@ def test_a_given_class_is_a_class_whatever_its_name(tmp_path, name):
 
 def test_a_word_that_is_read_as_no_label_is_named_on_the_screen_only(tmp_path):
     found = looked(tmp_path, {"state": lambda i: ["null", "one", "two", "one", "two"][i % 5]})
-    assert "'null' in 'state' is read as no label" in texts(found)
+    assert [one.reads_labels for one in found.findings if one.kind == "no label"] == [False, True]
     assert "null" not in "".join(found.table.notes)

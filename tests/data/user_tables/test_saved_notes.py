@@ -10,6 +10,7 @@ import pytest
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, ready_command
+from p2p_labeldp.data.user_tables.findings import saved_notes
 from p2p_labeldp.data.user_tables.number_formats import signs
 from p2p_labeldp.reports.html import table_page
 
@@ -47,12 +48,16 @@ def saved(path, lines):
     path.write_text("\n".join(lines) + "\n", encoding="utf-8")
     first = user_tables.look(path, label="state")
     shown, choices = ready_command.previewed(first, Choices())
+    if choices is None:  # only the user knows the decimal sign
+        return saved_notes(shown.findings), table_page.render("t.csv", shown, "", "")
     table = first.again(choices).table
     return table.notes, msgspec.json.encode(table.reading), choices, table_page.render("t.csv", shown, "", "")
 
 
 @pytest.mark.parametrize(
-    "columns", [*([name] for name in COLUMNS), ["thousands", "half text"], list(COLUMNS)], ids="+".join
+    "columns",
+    [*([name] for name in COLUMNS), ["thousands", "commas"], sorted(COLUMNS.keys() - {"thousands"})],
+    ids="+".join,
 )
 def test_any_order_of_the_rows_is_saved_alike(tmp_path, columns):
     header, *rows = lines_of(columns)

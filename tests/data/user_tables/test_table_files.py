@@ -104,10 +104,8 @@ def test_numbers_of_a_workbook_are_no_question(tmp_path):
     assert found.table.features[1].tolist() == [2.005, 1.5]
 
 
-def test_a_stray_cell_far_away_is_refused_before_memory_is_taken(tmp_path):
-    pytest.importorskip("python_calamine")
-    book = workbook(tmp_path / "t.xlsx", {"Data": ([NAMES, *ROWS], "XFD1048576")})
-    assert "a sheet reaches to cell XFD1048576" in refused(book)
+def test_the_size_that_a_sheet_states_does_not_count(tmp_path):
+    check(workbook(tmp_path / "t.xlsx", {"Data": ([NAMES, *ROWS], "XFD1048576")}))
 
 
 @pytest.mark.parametrize("kind", ["parquet", "feather", "sav", "dta"])

@@ -1,0 +1,40 @@
+"""Reads the short text files that users write: configurations, and descriptions of studies."""
+
+from __future__ import annotations
+
+import codecs
+import io
+import re
+import tomllib
+from pathlib import Path
+from typing import Any
+
+from p2p_labeldp.errors import ConfigurationError
+
+_DEEP = re.compile(r"""(?:\.[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+){32}""")
+"""A key of so many parts. The time and memory of ``tomllib`` grow with the square of their number."""
+
+
+def read(file: str | Path, *, field: str, most: int = 1 << 20) -> str:
+    """Returns at most ``most`` characters of UTF-8, or of UTF-16 as PowerShell writes it, without a byte order mark."""
+    try:
+        with open(file, "rb") as raw:
+            wide = raw.peek(2).startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+            with io.TextIOWrapper(raw, encoding="utf-16" if wide else "utf-8-sig") as opened:
+                text = opened.read(most + 1)
+    except (OSError, ValueError) as exc:
+        why = getattr(exc, "strerror", "no UTF-8 text")
+        raise ConfigurationError(f"{str(file)!r} can't be read: {why}", field=field) from exc
+    if len(text) > most:
+        raise ConfigurationError(f"{str(file)!r} is too long; the maximum is {most} characters", field=field)
+    return text
+
+
+def toml(text: str) -> dict[str, Any]:
+    """Parses TOML in linear time. Raises ``ValueError`` for any fault."""
+    if found := _DEEP.search(text):
+        raise ValueError(f"the key in line {text.count(chr(10), 0, found.start()) + 1} has more than 32 parts")
+    try:
+        return tomllib.loads(text)
+    except RecursionError:
+        raise ValueError("its brackets are nested too deeply") from None
