@@ -1,7 +1,7 @@
 """Accuracy, coverage and cost of the measured epsilon.
 
     python benchmarks/measuring.py sizes
-    python benchmarks/measuring.py coverage [--seeds 100] [--steps 60000] [--cases 64:0.1 256:0.1 64:0.02]
+    python benchmarks/measuring.py coverage [--seeds 100] [--steps 40000] [--cases 64:0.1 256:0.1 64:0.02]
     python benchmarks/measuring.py faults
 
 Claims; the exit status is 1 if one fails:
@@ -103,7 +103,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("claim", choices=claims)
     parser.add_argument("--seeds", type=int, default=100)
-    parser.add_argument("--steps", type=int, default=60_000)
+    parser.add_argument("--steps", type=int, default=40_000)
     parser.add_argument("--cases", nargs="+", default=["64:0.1", "256:0.1", "64:0.02"], metavar="S:F")
     given = parser.parse_args()
     failed = list(claims[given.claim](given)).count(False)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import functools
 from typing import Any
 
@@ -73,13 +74,15 @@ class Tape:
         self._next = 0
         try:
             return np.asarray(self._mechanism.sample(labels, self))
-        except (TypeError, AttributeError) as exc:
-            raise NoInterval(f"the mechanism does not accept a stand-in for rng: {exc}") from exc
+        except NoInterval:
+            raise
+        except Exception as exc:  # whatever the user's code raises; it has passed the plain rounds
+            raise NoInterval(f"with a stand-in for rng, the mechanism raised {type(exc).__name__}") from exc
 
     def _draw(self, name: str, /, *positional: Any, **keywords: Any) -> Array:
         arguments = dict(zip(_PARAMETERS[name], positional, strict=False), **keywords)
         if self._next == len(self._draws):
-            self._draws.append((name, arguments, self._first(name, arguments)))
+            self._draws.append((name, copy.deepcopy(arguments), self._first(name, arguments)))
         recorded_name, recorded, values = self._draws[self._next]
         same = (name, arguments.keys()) == (recorded_name, recorded.keys())
         if not same or not all(
@@ -91,7 +94,8 @@ class Tape:
 
     def _first(self, name: str, arguments: dict[str, Any]) -> Array:
         size = np.ravel(arguments.get("size", ()))
-        limits = () if name == "choice" else [value for key, value in arguments.items() if key not in ("size", "dtype")]
-        if size[:1].tolist() != [self._rows] or any(map(np.ndim, limits)) or not arguments.get("replace", True):
+        dimensions = [np.ndim(value) for key, value in arguments.items() if key not in ("size", "dtype")]
+        alike = max(dimensions, default=0) <= (name == "choice") and arguments.get("replace", True)
+        if size[:1].tolist() != [self._rows] or not alike:
             raise NoInterval(f"rng.{name} needs a size with one row for each round, and entries that are drawn alike")
         return np.asarray(getattr(self._rng, name)(**arguments))

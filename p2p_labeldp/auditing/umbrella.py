@@ -191,10 +191,11 @@ class _Attack:
     def __str__(self) -> str:
         (upper, condition, threshold), rare, suspect = self.event, self.chains.rare, self.chains.suspect
         victim = "a random member" if suspect is None else f"member {suspect}"
+        others = f"{self.chains.others or 'none'} of the others with label {rare}"
         own = ("", f", and its own is {1 - rare}", f", and its own is {rare}")[condition]
         return (
-            f"the label of {victim} changes, while {self.chains.others} others have label {rare};"
-            f" the event is that at {'least' if upper else 'most'} {threshold} reports are {rare}{own}"
+            f"the label of {victim} changes, {others};"
+            f" event: at {'least' if upper else 'most'} {threshold} of the reports are {rare}{own}"
         )
 
 

@@ -28,6 +28,7 @@ _STYLE: Any = {
 }
 _WITHOUT_DATE: dict[str, dict[str, Any]] = {"png": {}, "svg": {"Date": None}, "pdf": {"CreationDate": None}}
 BAND, SHUFFLE, LOCAL, MODEL = "tab:blue", "tab:orange", "0.35", "tab:green"
+_NOTE: Any = {"rotation": 90, "ha": "right", "va": "center", "color": LOCAL, "fontsize": 8}
 _POINTS: Any = {"fmt": "o", "color": "black", "markersize": 2.5, "capsize": 3, "elinewidth": 1}
 
 
@@ -89,13 +90,13 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
         if estimated:
             axes["ratio"].axhline(1, color=BAND)
             _draw_estimates(axes["ratio"], estimated, [band.exact for band in estimated])
-            axes["ratio"].set(ylabel="measured / exact")
+            axes["ratio"].set(ylabel="measured\n/ exact")
         if "flip" in axes:
             flips: Any = [band.flip_probability for band in bands]
             axes["flip"].plot([band.cluster_size for band in bands], flips, "o-", color="tab:purple", markersize=4)
             axes["flip"].set(ylabel="flip probability $f$ that meets the target", ylim=(0, None))
         if modelled:
-            _draw_accuracy(axes["accuracy"], modelled)
+            _draw_accuracy(axes["accuracy"], modelled, largest=bands[-1].cluster_size)
         for name in mosaic[1]:
             axes[name].set(xscale="log", xlabel="cluster size $s$")
             _sizes_as_ticks(axes[name], [band.cluster_size for band in bands])
@@ -173,12 +174,14 @@ def _draw_estimates(axis: Any, bands: Sequence[Band], units: Sequence[float]) ->
     return axis.errorbar([band.cluster_size for band in bands], middle, (middle - low, high - middle), **_POINTS)
 
 
-def _draw_accuracy(axis: Any, bands: Sequence[Band]) -> None:
+def _draw_accuracy(axis: Any, bands: Sequence[Band], largest: int) -> None:
     sizes = [band.cluster_size for band in bands]
     private, non_private = [band.accuracy for band in bands], [band.accuracy_non_private for band in bands]
     axis.plot(sizes, non_private, ":", color=MODEL, label="accuracy, trained on true labels")
     axis.plot(sizes, private, "o-", color=MODEL, markersize=4.5, label="accuracy, trained on reports")
     axis.set(ylabel="accuracy on held-out rows")
+    if largest > sizes[-1]:
+        axis.text(0.97, 0.5, "too few rows for larger clusters", transform=axis.transAxes, **_NOTE)
 
 
 def _sizes_as_ticks(axis: Any, sizes: Sequence[int]) -> None:

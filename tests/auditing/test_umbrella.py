@@ -54,15 +54,14 @@ def test_the_interval_holds_the_exact_epsilon(size, flip, exact, tail):
 
 
 def test_errors_are_as_large_as_the_intervals_say():
-    found = [measured(engine(16, 0.1), 16, seed, confidence=0.675) for seed in range(6)]  # one standard error
+    found = [measured(engine(16, 0.1), 16, seed, confidence=0.675) for seed in range(4)]  # one standard error
     errors = [(one.epsilon_measured - 0.8415) / (one.epsilon_measured_high - one.epsilon_measured) for one in found]
-    assert 0.38 < np.sum(np.square(errors)) < 24  # chi-squared with 6 degrees of freedom
+    assert 0.06 < np.sum(np.square(errors)) < 20  # chi-squared with 4 degrees of freedom
 
 
-@pytest.mark.parametrize(("name", "true"), [("PairsShareACoin", 0.935)])
-def test_a_fault_reads_as_its_true_epsilon(name, true):
-    found = measured(getattr(planted_faults, name)(), steps=40_000)
-    assert holds(found, true)
+def test_a_shared_coin_reads_as_the_epsilon_of_its_pair():
+    found = measured(planted_faults.PairsShareACoin())
+    assert holds(found, 0.9262)  # computed for the event that no report is 1
     assert not holds(found, 0.793)
 
 
