@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable
 from typing import Any
 
@@ -81,9 +80,6 @@ def audit_cluster(
     if isinstance(code, NetworkSource):
         rounds = code.draw_rounds(labels=audits.none_one_or_all(code.whole_rounds(trials), size))
         audit, steps = audits.audit_of_rounds(rounds, flip_probability=flip, **at), 0
-        method = functools.partial(by_flip_rate, rounds, code.words(rounds.shape[0]), **at)
-        if audit.conformance.failed:
-            method = functools.partial(_refuse, "the peers failed a conformance test")
     else:
         if code is None:
             first_round = size * _ROUND_NUMBERS + 1 if in_sweep else 0
@@ -96,34 +92,24 @@ def audit_cluster(
             )
             ones, whole = engine.draw_ones, engine.draw_rounds
         else:
-            source = Source(
-                mechanism=code, cluster_size=size, rng=np.random.default_rng([seed, size if in_sweep else 6])
-            )
+            rng = np.random.default_rng([seed, size if in_sweep else 6])
+            source = Source(mechanism=code, cluster_size=size, rng=rng)
             ones, whole = source.ones, source.rounds
         audit = audits.audit(ones, cluster_size=size, flip_probability=flip, trials=trials, draw_rounds=whole, **at)
-        rng = np.random.default_rng([seed, size, 2])
-        method = functools.partial(
-            by_umbrella_sampling, code, cluster_size=size, steps=steps, rng=rng, progress=progress, **at
-        )
-    estimate = _estimate(method, audit.bound.epsilon_lower)
+    try:
+        if not isinstance(code, NetworkSource):
+            rng = np.random.default_rng([seed, size, 2])
+            estimate = by_umbrella_sampling(code, cluster_size=size, steps=steps, rng=rng, progress=progress, **at)
+        elif audit.conformance.failed:
+            raise NoInterval("the peers failed a conformance test")
+        else:
+            estimate = by_flip_rate(rounds, code.words(rounds.shape[0]), **at)
+        if audit.bound.epsilon_lower > (estimate.epsilon_measured_high or 0.0):
+            raise NoInterval("plain rounds prove a larger epsilon than this method found")
+    except NoInterval as reason:
+        estimate = Estimate(no_interval=str(reason))
     exact = cluster.epsilon(cluster_size=size, flip_probability=flip, delta=at["delta"])
     record = {**audit.record(), **estimate.record(), "epsilon": exact, "steps": steps}
     if estimate.certain > exact:
         record |= {"verdict": "fail", "failed": [*record["failed"], "epsilon"]}
     return audit, record
-
-
-def _estimate(method: Callable[[], Estimate], lower_bound: float) -> Estimate:
-    try:
-        estimate = method()
-    except NoInterval as reason:
-        return Estimate(no_interval=str(reason))
-    if lower_bound > (estimate.epsilon_measured_high or 0.0):
-        return Estimate(
-            no_interval="plain rounds prove a larger epsilon than this method found", certain=estimate.certain
-        )
-    return estimate
-
-
-def _refuse(reason: str) -> Estimate:
-    raise NoInterval(reason)
