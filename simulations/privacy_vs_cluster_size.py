@@ -1,4 +1,4 @@
-"""Epsilon becomes smaller in larger clusters, and so does the measured lower bound.
+"""Epsilon becomes smaller in larger clusters, as computed and as measured.
 
 Claim: at a fixed flip probability f, Algorithm 2 (arXiv 2110.02159v1) has the exact epsilon of the table below against
 the learner alone, at delta = 1/s^2. It falls about as sqrt(log(s)/(s f)) once s f is ten or more.
@@ -8,13 +8,12 @@ the learner alone, at delta = 1/s^2. It falls about as sqrt(log(s)/(s f)) once s
 - The local epsilon, against a learner that colludes with all other members, does not depend on s.
 - The paper's (f s)^(-1/2) leaves out constants and logarithms and is below the exact value from s f = 3 on. It is an
   order of magnitude, not a guarantee.
-- The lower bound from rounds of the population engine is below the exact value everywhere. In the largest clusters it
-  is small or 0 at this delta, because events as rare as 1/s^2 prove nothing. ``audit_sandwich.py`` uses a delta at
-  which they do.
+- Umbrella sampling on the population engine measures the exact value, within its interval. The lower bound from plain
+  rounds falls to 0 in large clusters, because they do not show events as rare as 1/s^2.
 
-Config: s = 10 to 10,000; f = .25, .1, .01; seed 30; confidence .99 per cell; as many trials as 5 * 10^8 labels allow,
-at most 10^6 (--quick: 2 * 10^6 labels, s up to 1,000). There is no data set: the command ``measure`` also measures
-accuracy.
+Config: s = 10 to 10,000; f = .25, .1, .01; seed 30; confidence .99 per cell; 60,000 steps, and as many trials as
+2 * 10^7 labels allow (--quick: 20,000 steps, 2 * 10^6 labels, s up to 1,000). There is no data set: the command
+``measure`` also measures accuracy.
 
 Expected exact epsilon at s = 10, 100, 1,000, 10,000 (tolerance 5 * 10^-4, the rounding of the table):
 
@@ -22,14 +21,14 @@ Expected exact epsilon at s = 10, 100, 1,000, 10,000 (tolerance 5 * 10^-4, the r
     f = .1:   .8600  .7299  .2488  .0887
     f = .01: 2.3576 1.4015  .9801  .3836
 
-In every cell, measured <= exact <= shuffle <= local, and the distribution tests pass. The measured bound reaches half
-of the exact epsilon in at least 10 cells (not with --quick). In each cell, a bound exceeds the exact epsilon with
-probability below 10^-2, and a correct engine fails the distribution tests with probability 10^-9.
+In every cell, lower bound <= exact <= shuffle <= local, and the verdict is pass. All intervals but at most two hold the
+exact epsilon; three or more miss with probability .001. In each cell, a lower bound exceeds the exact epsilon with
+probability below 10^-2.
 
     python simulations/privacy_vs_cluster_size.py [--quick] [--out simulations/results]
 
 writes privacy_vs_cluster_size.csv, .png and .svg (with --quick privacy_vs_cluster_size_quick.*) and exits with 1 if a
-claim fails. It takes about five minutes on one core, with --quick ten seconds.
+claim fails. It takes about two minutes on one core, with --quick 20 seconds.
 """
 
 from __future__ import annotations
@@ -38,8 +37,11 @@ import math
 import sys
 from collections.abc import Sequence
 
+import numpy as np
+
 from frame import Study, legend_below
 from p2p_labeldp import config
+from p2p_labeldp.reports.measurements import measured
 from p2p_labeldp.studies.measuring import Question, Row, measure
 from p2p_labeldp.studies.measuring.row import plain
 
@@ -51,17 +53,24 @@ EXPECTED = {
     0.1: {10: 0.8600, 100: 0.7299, 1000: 0.2488, 10_000: 0.0887},
     0.01: {10: 2.3576, 100: 1.4015, 1000: 0.9801, 10_000: 0.3836},
 }
-LABELS, MOST_TRIALS = 500_000_000, 1_000_000
-QUICK_LABELS = 2_000_000
-# Without a data set, these columns are empty.
-DROPPED = ("accuracy", "accuracy_non_private", "accuracy_cluster_size", "config_hash")
+LABELS, STEPS = 20_000_000, 60_000
+QUICK_LABELS, QUICK_STEPS = 2_000_000, 20_000
+# These columns are empty without a data set and real peers, or are sentences.
+DROPPED = (
+    *("accuracy", "accuracy_non_private", "accuracy_cluster_size", "config_hash"),
+    *("engine", "peers", "mechanism", "attack", "no_interval"),
+)
 
 
-def cell(size: int, flip: float, labels: int) -> Row:
+def cell(size: int, flip: float, labels: int, steps: int) -> Row:
     """Returns one row. Only the flip probability of the configuration matters."""
     chosen = config.from_mapping({"data": {"name": "synthetic"}, "mechanism": {"flip_probability": flip}})
-    trials = min(MOST_TRIALS, labels // size)
-    return measure(Question(config=chosen, trials=trials, seed=SEED, accuracy=False), size)
+    return measure(Question(config=chosen, trials=labels // size, steps=steps, seed=SEED, accuracy=False), size)
+
+
+def holds(row: Row) -> bool:
+    """Returns whether the row has an interval that holds the exact epsilon."""
+    return row.no_interval is None and row.epsilon_measured_low <= row.epsilon <= row.epsilon_measured_high
 
 
 def as_claimed(row: Row) -> bool:
@@ -72,21 +81,23 @@ def as_claimed(row: Row) -> bool:
 
 
 def draw(rows: Sequence[Row], study: Study) -> None:
-    """Draws a panel for each flip probability: the interval [measured, exact], shuffle, local, and the paper's order of
+    """Draws a panel for each flip probability: exact and measured epsilon, shuffle, local, and the paper's order of
     magnitude."""
     with study.figure(1, len(FLIPS), size=(10, 3.9)) as (figure, axes):
         for axis, flip in zip(axes, FLIPS, strict=True):
             chosen = [row for row in rows if row.flip_probability == flip]
             sizes = [row.cluster_size for row in chosen]
-            low = [row.epsilon_lower for row in chosen]
+            found = [row for row in chosen if row.no_interval is None]
+            middle = np.array([row.epsilon_measured for row in found])
+            bars = abs(middle - np.array([(row.epsilon_measured_low, row.epsilon_measured_high) for row in found]).T)
             stated = [row for row in chosen if math.isfinite(row.paper_epsilon)]
             axis.plot(sizes, [row.local_epsilon for row in chosen], "--", color="0.35", label=r"local, $\ln((1-f)/f)$")
             axis.plot(
                 sizes, [row.shuffle_epsilon for row in chosen], "s-", color="tab:orange", ms=4, label="shuffler, exact"
             )
-            axis.fill_between(sizes, low, [row.epsilon for row in chosen], color="tab:blue", alpha=0.2, linewidth=0)
-            axis.plot(sizes, [row.epsilon for row in chosen], "v-", color="tab:blue", ms=5, label="resampling, exact")
-            axis.plot(sizes, low, "^-", color="tab:blue", ms=5, mfc="white", label="resampling, measured")
+            axis.plot(sizes, [row.epsilon for row in chosen], color="tab:blue", label="resampling, exact")
+            at = [row.cluster_size for row in found]
+            axis.errorbar(at, middle, bars, fmt="ko", ms=2.5, capsize=3, label="measured, 99 % interval")
             axis.plot(
                 [row.cluster_size for row in stated],
                 [row.paper_epsilon for row in stated],
@@ -94,7 +105,7 @@ def draw(rows: Sequence[Row], study: Study) -> None:
                 color="tab:red",
                 label=r"$(f s)^{-1/2}$, no guarantee",
             )
-            axis.set(xscale="log", title=f"f = {flip:g}", xlabel="cluster size s", ylim=(0, None))
+            axis.set(xscale="log", yscale="log", title=f"f = {flip:g}", xlabel="cluster size s")
             axis.grid(alpha=0.25)
         axes[0].set_ylabel(r"$\varepsilon$ of one label at $\delta = 1/s^2$")
         legend_below(figure, columns=5)
@@ -102,27 +113,27 @@ def draw(rows: Sequence[Row], study: Study) -> None:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="fewer trials, sizes up to 1,000")
+    study = Study.from_command_line(__file__, __doc__, quick="fewer trials and steps, sizes up to 1,000")
     sizes = tuple(size for size in SIZES if size <= 1000) if study.quick else SIZES
     rows = []
     for flip in FLIPS:
         for size in sizes:
-            row = cell(size, flip, QUICK_LABELS if study.quick else LABELS)
+            row = cell(size, flip, *((QUICK_LABELS, QUICK_STEPS) if study.quick else (LABELS, STEPS)))
             rows.append(row)
             print(
                 f"f {flip:<5g} s {size:<6d}{row.epsilon_lower:8.4f} <= {row.epsilon:7.4f} <= {row.shuffle_epsilon:7.4f}"
-                f" <= {row.local_epsilon:7.4f}  trials {row.trials:>9,}  conformance {row.verdict}",
+                f" <= {row.local_epsilon:7.4f}  {row.verdict}  measured {measured(plain(row))}",
                 flush=True,
             )
     study.write_table({name: value for name, value in plain(row).items() if name not in DROPPED} for row in rows)
     draw(rows, study)
-    half = sum(row.epsilon_lower >= row.epsilon / 2 for row in rows)
-    print(f"measured reaches half of exact in {half} of {len(rows)} cells")
+    held = sum(map(holds, rows))
+    print(f"the interval holds the exact epsilon in {held} of {len(rows)} cells")
     failures = [
         f"f {row.flip_probability:g} s {row.cluster_size}: not as claimed" for row in rows if not as_claimed(row)
     ]
-    if half < 10 and not study.quick:
-        failures.append(f"measured reaches half of exact in {half} cells, 10 are claimed")
+    if held < len(rows) - 2:
+        failures.append(f"only {held} of {len(rows)} intervals hold the exact epsilon")
     return study.verdict(failures, held=f"{len(rows)} cells as claimed")
 
 

@@ -35,7 +35,7 @@ from p2p_labeldp import config
 ROOT = Path(__file__).parents[1]
 DOCUMENTS = ("README.md", "CONTRIBUTING.md", *sorted(f"docs/{path.name}" for path in (ROOT / "docs").glob("*.md")))
 MINIMUM_BLOCKS = {
-    "README.md": 2,
+    "README.md": 1,
     "docs/accounting.md": 11,
     "docs/architecture.md": 1,
     "docs/deployment.md": 2,

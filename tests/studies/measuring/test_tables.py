@@ -28,7 +28,7 @@ def test_every_cell_of_privacy_vs_cluster_size_is_ordered():
     for row in table:
         assert row["epsilon_lower"] <= row["epsilon"] <= row["shuffle_epsilon"] <= row["local_epsilon"]
         assert row["verdict"] == "pass"
-    assert sum(row["epsilon_lower"] >= row["epsilon"] / 2 for row in table) >= 10
+    assert sum(row["epsilon_measured_low"] <= row["epsilon"] <= row["epsilon_measured_high"] for row in table) >= 19
 
 
 def test_epsilon_falls_with_the_cluster_size_and_equals_the_current_value():
