@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -62,24 +62,29 @@ COLUMNS = {
     "conforms": "verdict",
     "accuracy": "accuracy",
     "non-private": "accuracy_non_private",
-}
-_COMPARED = {
-    "size": "cluster_size",
     "shuffle": "shuffle_epsilon",
     "1 colluder": "mate_epsilon",
     "at delta": "mate_delta",
     "local": "local_epsilon",
     "paper ~": "paper_epsilon",
     "trials": "trials",
-}
-_STATED = {
-    "size": "cluster_size",
-    "delta": "delta",
     "stated": "epsilon",
-    "at least": "epsilon_lower",
     "verdict": "verdict",
 }
-_STATED |= {"accuracy": "accuracy", "non-private": "accuracy_non_private"}
+_MEASURED = (
+    "size",
+    "flip",
+    "delta",
+    "measured",
+    "interval",
+    "exact",
+    "at least",
+    "conforms",
+    "accuracy",
+    "non-private",
+)
+_COMPARED = ("size", "shuffle", "1 colluder", "at delta", "local", "paper ~", "trials")
+_STATED = ("size", "delta", "stated", "at least", "verdict", "accuracy", "non-private")
 _TARGET = """\
 each size has the flips that epsilon {:g} needs; to see epsilon fall with the size, fix the flip probability:
     p2p-labeldp measure --set mechanism.flip_probability=0.1 --sizes 8,64,512,4096 --trials 20000 --out runs/sizes"""
@@ -183,7 +188,7 @@ def command(
     else:
         runs = mechanism or (f"{engine} engine" if question.kind is None else question.kind.key)
         about = f"{configuration}, {runs}, {_trials_text(question, wanted)}, confidence {confidence:g}, seed {seed}"
-        tables = [_table(found, columns) for columns in ([COLUMNS, _COMPARED] if question.resamples else [_STATED])]
+        tables = [_table(found, columns) for columns in ([_MEASURED, _COMPARED] if question.resamples else [_STATED])]
         typer.echo("\n\n".join([about, *tables, "\n".join(_notes(found))]))
         if chosen.mechanism.flip_probability is None and not found[0].mechanism:
             typer.echo(_TARGET.format(chosen.mechanism.target_epsilon))
@@ -204,12 +209,12 @@ def _parsed(sizes: str) -> list[int]:
         ) from exc
 
 
-def _table(rows: Sequence[Row], columns: Mapping[str, str]) -> str:
+def _table(rows: Sequence[Row], columns: Sequence[str]) -> str:
     """Returns the table with right-aligned columns. Upper bounds are rounded up, lower bounds down."""
     from p2p_labeldp.reports.measurements import percent
 
     heads = [f"{percent(rows[0].confidence)} {head}" if head == "interval" else head for head in columns]
-    lines = [heads, *([_cell(row, name) for name in columns.values()] for row in rows)]
+    lines = [heads, *([_cell(row, COLUMNS[head]) for head in columns] for row in rows)]
     widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
     return "\n".join("  ".join(cell.rjust(width) for cell, width in zip(line, widths, strict=True)) for line in lines)
 

@@ -1,10 +1,13 @@
 """The flip rate of real peers gives an interval for epsilon, unless their rounds contradict its assumptions."""
 
+import contextlib
+
 import pytest
 
 import p2p_labeldp
 from auditing import planted_faults
 from p2p_labeldp import randomness
+from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing import Rounds
 from p2p_labeldp.auditing.audit import none_one_or_all
 from p2p_labeldp.auditing.estimate import NoInterval
@@ -23,10 +26,16 @@ def measured(name, seed=0, rows=8, size=64, flip=0.1, confidence=0.99):
     return by_flip_rate(rounds, words, delta=size**-2, confidence=confidence)
 
 
-def test_intervals_hold_the_exact_epsilon_at_least_as_often_as_they_state():
-    found = [measured("Correct", seed, rows=64, size=8, confidence=0.9) for seed in range(100)]
-    held = sum(one.epsilon_measured_low <= 0.87125 <= one.epsilon_measured_high for one in found)
-    assert held >= 80  # fails with probability below 10^-3
+def test_the_interval_allows_for_flips_that_were_too_rare_to_be_seen(monkeypatch):
+    assert measured("Correct").epsilon_measured_low < 0.7932 < measured("Correct").epsilon_measured_high
+    monkeypatch.setattr(planted_faults.Correct, "flips", lambda self, coins: (coins < 0.1) | (coins > 0.995))
+    true, held = cluster.epsilon(cluster_size=64, flip_probability=0.105, delta=64**-2), []
+    for seed in range(40):
+        with contextlib.suppress(NoInterval):  # one of the additional flips was seen
+            found = measured("Correct", seed)
+            held.append(found.epsilon_measured_low <= true <= found.epsilon_measured_high)
+    assert held
+    assert all(held)  # fails with probability below 10^-3
 
 
 def test_too_few_flips_read_as_a_larger_epsilon():
