@@ -25,12 +25,9 @@ COMMITS_A_SECOND = 40  # peers that check their roster (15 ms of CPU time) and r
 CLOSINGS_A_SECOND = 25  # peers that finish about six exchanges (15 ms of CPU time); half of the time stays free
 REPORTS_A_SECOND = 150
 PAIRS_A_SECOND = 4000  # of a masked sum: a signature and two key exchanges (0.3 ms of CPU time); half stays free
-_LOSSY_SECONDS = (
-    60.0,
-    30.0,
-    20.0,
-    20.0,
-)  # shortest phases if messages are lost or delayed, so that calls have many tries
+# Shortest phases with message loss or delay. With a join phase of 60 s, the last of 455 peers sometimes came too late
+# for a timetable at 20 % loss. A deployment has at least these lengths.
+_LOSSY_SECONDS = 120.0, 30.0, 20.0, 20.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

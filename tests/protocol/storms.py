@@ -1,7 +1,7 @@
 """Two models of a retry storm: rounds in which every message waits in a queue, and none is lost.
 
-    PYTHONPATH=tests python -m protocol.storms learner 20 25 30      # milliseconds that the learner needs for a message
-    PYTHONPATH=tests python -m protocol.storms computer 1.5 2.25     # the same for one queue that all parties share
+    PYTHONPATH=tests python -m protocol.storms learner 20 22 25      # milliseconds that the learner needs for a message
+    PYTHONPATH=tests python -m protocol.storms computer 1.5 1.9      # the same for one queue that all parties share
 
 A party that repeats too early makes the queue longer, until no reply comes in time. The round is the demo's, with the
 phases that it has on two cores. The models use only the interface of the state machines, so they also run on a release.
@@ -14,14 +14,19 @@ import itertools
 import random
 import sys
 from functools import partial
+from types import SimpleNamespace
 
 from p2p_labeldp import config, experiment
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import of_study
-from p2p_labeldp.protocol import retries
 from p2p_labeldp.protocol.effects import Send
 from p2p_labeldp.protocol.messages import GetManifest
 from p2p_labeldp.protocol.summing.collector import collector_for
+
+try:
+    from p2p_labeldp.protocol import retries
+except ImportError:  # a release, which repeats a request for the manifest shortly after its timeout
+    retries = SimpleNamespace(silence=lambda _tries: 10.5, timeout=lambda _pause: 10.0)
 
 PHASES = {"join": 26, "exchange": 16, "closing": 22, "report": 7}
 DEMO = ["network.gossip_period=2.275", *(f"exchange.deadlines.{name}={seconds}" for name, seconds in PHASES.items())]

@@ -163,7 +163,7 @@ def reporting(number=1):
     assert hand.machine.state is PeerState.REPORTING
     assert not hand.sent(Report)
     hand.run(DEADLINES.report)
-    (send,) = hand.sent(Report)
+    send = hand.sent(Report)[-1]
     assert send.to == LEARNER_ADDRESS
     return hand, send
 
@@ -212,9 +212,9 @@ def test_the_same_report_is_sent_again_until_there_is_a_receipt(reply):
         hand.fail(send, "timeout", DEADLINES.report)
     else:
         hand.answer(send, reply, DEADLINES.report)
+    before = len(hand.sent(Report))
     hand.run(DEADLINES.report + 1.0)
-    first, second = hand.sent(Report)
-    assert first.message == second.message
+    assert [one.message for one in hand.sent(Report)[before:]] == [send.message]
     assert len(hand.persisted(Reported)) == 1
 
 

@@ -73,15 +73,23 @@ class EarlyPhases:
         self._pause = 0.0  # until the next request for the timetable
 
     def send_record(self, now: float) -> None:
-        """Sends this peer's record to the learner until it replies. Joining can end early only when the learner has the
-        record of every peer."""
-        peer = self._peer
+        """Sends this peer's record to the learner. Joining can end early only when the learner has all records.
+
+        A silent request is not repeated: the learner is busy, or it fetches the record by itself.
+        """
+        peer, wanted = self._peer, True
+
+        def replied(_reply: AnyMessage | None, reason: str, _now: float) -> None:
+            nonlocal wanted
+            wanted = reason == "unreachable"
 
         def make() -> Try | None:
+            nonlocal wanted
             own = peer.directory.find(peer.keys.peer_id)
-            if own is None or peer.state is not PeerState.JOINING:
+            if not wanted or own is None or peer.state is not PeerState.JOINING:
                 return None
-            return peer.learner, Push(peer.opened.round_id, Topic.DIRECTORY, (own.envelope,)), lambda *_: None
+            wanted = False
+            return peer.learner, Push(peer.opened.round_id, Topic.DIRECTORY, (own.envelope,)), replied
 
         peer.request(RECORD_ALARM, make, now, peer.deadlines.join)
 

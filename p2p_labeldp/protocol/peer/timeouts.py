@@ -12,7 +12,9 @@ from p2p_labeldp.protocol.retries import Retries, Try
 ASK_TRIES = 4  # label requests without a reply that fit into the exchange phase
 TIMED_TRIES = 2  # the same for the shorter phase of a timetable; with 4, a response time of 0.6 s was often too long
 REPEATS = 2  # every version repeats a refused call at least this often within ``patience``
-BEATS = 20  # of the calls in an exchange phase; at 20 % loss a call needs room for about eight tries
+# The long pause of a request to the learner is a third of the time that is left. Below 5 s, it would fill its queue.
+_LEARNER_TRIES, _LEARNER_SECONDS = 3, 5.0
+BEATS = 32  # of the calls in an exchange phase; at 20 % loss, the last call to begin needs about eight tries
 # Shortest and longest pause before a failed request is repeated, as shares of ``repeat_seconds``.
 FASTEST_AGAIN, SLOWEST_AGAIN = 0.25, 0.75
 # Members of version 0.1.0 confirm a probe faster than they answer a label request, because only the answer is stored.
@@ -65,7 +67,8 @@ class RetryingMachine(StateMachine):
 
     def request(self, alarm: str, make: Callable[[], Try | None], now: float, until: float) -> None:
         """Sends the learner a request, and repeats it up to ``until``. ``Retries.add`` explains ``make``."""
-        Retries(self, alarm, beat=self.repeat_seconds / 2, until=until).add(make, now)
+        patience = max(_LEARNER_SECONDS, (until - now) / _LEARNER_TRIES)
+        Retries(self, alarm, beat=self.repeat_seconds / 2, patience=patience, until=until).add(make, now)
 
     def answer_by(self, now: float) -> float:
         """Returns when the ``patience`` for a call that is sent ``now`` ends. Only programs call it."""

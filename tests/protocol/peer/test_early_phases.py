@@ -206,11 +206,18 @@ def test_ready_records_of_another_timetable_do_not_count():
     assert hand.sent(Probe)
 
 
-def test_a_peer_sends_the_learner_its_record_until_the_learner_replies():
+def test_a_peer_does_not_repeat_its_record_to_a_silent_learner():
+    hand = Hand(peer(1, opened=OPENED))
+    hand.start()
+    hand.run(OPENED.manifest.deadlines.join)
+    assert len(hand.sent(Push)) == 1
+
+
+def test_a_peer_repeats_its_record_until_it_reaches_the_learner():
     hand = Hand(peer(1, opened=OPENED))
     hand.start()
     (first,) = hand.sent(Push)
-    hand.machine.failed(first.send_id, "timeout", 1.0)
+    hand.machine.failed(first.send_id, "unreachable", 1.0)
     hand.run(2.5)
     _, second = hand.sent(Push)
     assert (second.to, second.message) == (first.to, first.message)

@@ -23,6 +23,7 @@ from p2p_labeldp.events import Answered, Ended, Held, Outcome, Ready, Reason, Re
 from p2p_labeldp.protocol.gossip.ready_records import KIND, ReadyRecord
 from p2p_labeldp.protocol.messages import Answer, Ask, Digest, Done, Offer, Probe, Push, Refusal, Topic
 from p2p_labeldp.protocol.peer import probes
+from p2p_labeldp.protocol.peer.timeouts import BEATS
 from p2p_labeldp.protocol.stored_events import ReadyWith, SealedFor, exported
 
 MANY = tuple(range(1, 13))
@@ -152,7 +153,7 @@ def test_a_probe_without_a_reply_is_sent_again_to_the_same_member():
     later = [send.to for send in hand.sent(Probe)[5:]]
     assert {first[0].to, first[1].to} <= set(later)
     assert first[2].to not in later  # it refused for good
-    assert len(later) <= 4 * 10  # half of the phase has ten beats
+    assert len(later) <= 4 * BEATS / 2
 
 
 @pytest.mark.parametrize("sender", [2, 9])
