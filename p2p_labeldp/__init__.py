@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.studies.estimator import LabelDPClassifier
     from p2p_labeldp.studies.federation import federate
     from p2p_labeldp.studies.notebook import account, compare, measure, plan, simulate
+    from p2p_labeldp.studies.parties import open_round, take_part
     from p2p_labeldp.studies.released_labels import ReleasedLabels, release_labels
 
 __all__ = [
@@ -64,12 +65,14 @@ __all__ = [
     "federate",
     "load",
     "measure",
+    "open_round",
     "plan",
     "plan_roster",
     "release_labels",
     "roster_epsilon",
     "run",
     "simulate",
+    "take_part",
 ]
 
 _HOMES = {
@@ -80,6 +83,8 @@ _HOMES = {
     "audit": "studies.audits",
     "compare": "studies.notebook",
     "federate": "studies.federation",
+    "open_round": "studies.parties",
+    "take_part": "studies.parties",
     "release_labels": "studies.released_labels",
     "ReleasedLabels": "studies.released_labels",
     "LabelDPClassifier": "studies.estimator",

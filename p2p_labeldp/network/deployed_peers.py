@@ -9,9 +9,10 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from p2p_labeldp.accounting import planning
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.events import Ended, Event, Outcome, Reason
+from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
 from p2p_labeldp.network import options, store
 from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -87,7 +88,6 @@ async def run_to_outcomes(
     ended: Callable[[Ended], None],
     operator: tuple[str, int] | None,
     tls: Tls | None,
-    quiet: bool = False,
 ) -> None:
     """Runs peers until each one has an outcome. If it is cancelled, their rounds stay in their state files.
 
@@ -98,7 +98,6 @@ async def run_to_outcomes(
         ended: Called once for each peer, with its outcome.
         operator: Address at which health checks and metrics are served, if any.
         tls: Certificates for TLS, if any.
-        quiet: Log no warning while the peers wait for their learner.
     """
     missing = {party.name for party in parties}
 
@@ -110,6 +109,15 @@ async def run_to_outcomes(
             ended(event)
 
     async with operating(operator, sink) as (watcher, heard):
-        await run_peers(parties, heard, stopped=stopped, watcher=watcher, tls=tls, quiet=quiet)
+        await run_peers(parties, heard, stopped=stopped, watcher=watcher, tls=tls)
     for name in sorted(missing, key=str):
         ended(Ended(peer=name, outcome=Outcome.ABSTAINED, reason=Reason.NOT_READY))
+
+
+def epsilon_of(guarantee: Guaranteed) -> float:
+    """Returns the epsilon of a peer's roster. If the event has none, the search for it can take seconds."""
+    if guarantee.epsilon is not None:
+        return guarantee.epsilon
+    assert guarantee.flip_probability is not None
+    terms = guarantee.size, guarantee.holding_minimum, guarantee.flip_probability, guarantee.delta
+    return planning.roster_epsilon(*terms, num_classes=guarantee.num_classes)

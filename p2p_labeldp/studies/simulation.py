@@ -210,11 +210,12 @@ def simulate(
         label_space=label_space,
         values=None if labels == "text" or y is None else _values(label_space, y, classes),
         reading=None if table is None else table.reading,
-        accountant=_account_of(done, kind, seeded=number is not None),
+        accountant=account_of(done, kind, seeded=number is not None),
     )
 
 
-def _account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant | None:
+def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant | None:
+    """Returns the privacy cost of a run; None if it released the true labels."""
     accountant, features = Accountant(), run.noisy.features.shape[1]
     if run.mechanism is not None and run.result.views:
         entry = central_mechanisms.ledger_entry(kind, run.mechanism, run.result.views, features=features)

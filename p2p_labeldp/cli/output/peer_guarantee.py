@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 
 import msgspec
 
-from p2p_labeldp.accounting import planning
 from p2p_labeldp.events import Event, Guaranteed
+from p2p_labeldp.network.deployed_peers import epsilon_of
 
 
 class Announcer:
@@ -43,11 +43,7 @@ class Announcer:
 
 
 def _lines(guarantee: Guaranteed) -> Iterator[str]:
-    epsilon, size, colluders = guarantee.epsilon, guarantee.size, guarantee.colluders
-    if epsilon is None:
-        assert guarantee.flip_probability is not None
-        terms = size, guarantee.holding_minimum, guarantee.flip_probability, guarantee.delta
-        epsilon = planning.roster_epsilon(*terms, num_classes=guarantee.num_classes)
+    epsilon, size, colluders = epsilon_of(guarantee), guarantee.size, guarantee.colluders
     stated = f"epsilon {epsilon:.6g} at delta {guarantee.delta:.3g}"
     local = f"local epsilon {guarantee.local_epsilon:.6g} at delta 0"
     if colluders:
