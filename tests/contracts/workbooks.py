@@ -20,6 +20,10 @@ class Percent(float):
     """A fraction that is shown as a percentage."""
 
 
+class PercentText(str):
+    """A text in a cell of Excel that has the format of a percentage."""
+
+
 def hiding(path, table, *, rows=(), columns=(), corner=(0, 0), how='hidden="1"'):
     """Writes ``table`` to the second sheet, from the cell ``corner`` on. The first sheet hides its first cells.
 
@@ -66,7 +70,8 @@ def _excel_cell(column, line, value):
     place = (chr(64 + column // 26) if column > 25 else "") + chr(65 + column % 26) + str(line)
     if isinstance(value, float):  # style 3 only prints a percent sign after the number
         return f'<c r="{place}" s="{1 + line % 2 if isinstance(value, Percent) else line % 2 * 3}"><v>{value}</v></c>'
-    return f'<c r="{place}" t="inlineStr"><is><t>{escape(str(value))}</t></is></c>'
+    style = int(isinstance(value, PercentText))
+    return f'<c r="{place}" s="{style}" t="inlineStr"><is><t>{escape(str(value))}</t></is></c>'
 
 
 def _open_cell(value):

@@ -11,6 +11,7 @@ from p2p_labeldp.data.user_tables.choices import Choices
 from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.table import Look
+from p2p_labeldp.errors import ConfigurationError
 
 ROUNDS = 4
 """Maximum number of passes over a table. One is not enough, because an answer can raise a new question."""
@@ -59,7 +60,11 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
         findings.update(dict.fromkeys(one for one in later.findings if one.answer))
         return later
 
-    last, chosen = settled(first, choices, look_again)
+    try:
+        last, chosen = settled(first, choices, look_again)
+    except ConfigurationError as exc:  # for example, the answers leave no column
+        why = f"the suggested answers are not enough: {str(exc).removeprefix(f'{exc.field}: ')}"
+        return replace(first, findings=(*findings, Finding(text=why, reads_labels=True, kind="unsettled"))), None
     unread = {None, *(one.column for one in first.questions)}
     findings.update(dict.fromkeys(one for one in last.findings if one.open or one.column in unread))
     if last.table is not None:

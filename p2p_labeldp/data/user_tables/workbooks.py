@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -101,11 +102,11 @@ def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequen
     header = header_of(sample, sheet.width, label)
     height, width = (last + 1 for last in sheet.end or (0, 0))
     first = width - len(header.names)  # records begin with the first column that is used
-    found = table_of(_parts(sheet, (survey or Survey()).percent, first), header, separator="", classes=classes)
+    notes: list[str] = []
+    found = table_of(_parts(sheet, (survey or Survey()).percent, first, notes), header, separator="", classes=classes)
     hidden = hidden_in(content.data, sheet.name, height=height, width=width)
-    rows = Rows(names=found.names, columns=found.columns, lines=found.lines.tolist(), separator="", notes=found.notes)
-    if hidden is None or survey is None:
-        rows = replace(rows, notes=[*rows.notes, _UNCHECKED])
+    notes += [*found.notes, *[_UNCHECKED] * (hidden is None or survey is None)]
+    rows = Rows(names=found.names, columns=found.columns, lines=found.lines.tolist(), separator="", notes=notes)
     if hidden is None:
         return rows
     return replace(
@@ -115,14 +116,18 @@ def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequen
     )
 
 
-def _parts(sheet: CalamineSheet, percent: Mapping[int, list[int]], first: int) -> Iterator[Part]:
+def _parts(sheet: CalamineSheet, percent: Mapping[int, list[int]], first: int, notes: list[str]) -> Iterator[Part]:
+    """Yields the rows in batches, with their percentages. Adds a note to ``notes`` if one is stored as a text."""
     rows: Iterator[list[Any]] = sheet.iter_rows()  # empty rows above the table are among them
     line = 0
     while part := list(islice(rows, _PART)):
         for number, row in enumerate(part, line + 1) if percent else ():
             for place in (column - first for column in percent.get(number, ())):
-                if 0 <= place < len(row) and type(row[place]) in (int, float):
-                    row[place] = Percent(row[place])
+                cell = row[place] if 0 <= place < len(row) else None
+                if isinstance(cell, int | float) and not isinstance(cell, bool):
+                    row[place] = Percent(cell)
+                elif isinstance(cell, str) and not notes and re.fullmatch(r"-?\d[.,]\d+", cell):
+                    notes.append(f"line {number}: {cell!r} is a text in a percent cell, so it is not multiplied by 100")
         yield part, np.arange(line + 1, line + len(part) + 1, dtype=np.int64)
         line += len(part)
 

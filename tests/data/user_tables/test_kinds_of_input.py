@@ -6,7 +6,7 @@ import msgspec
 import numpy as np
 import pytest
 from contracts.tables import noted, saved
-from contracts.workbooks import Percent, hiding
+from contracts.workbooks import Percent, PercentText, hiding
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, TableReading, UnsettledTable, ready_command
@@ -98,6 +98,11 @@ def test_categories_that_are_numbers_are_compared_by_value(apply):
 def test_percent_cells_have_the_value_that_they_show(look, kind):
     found, _ = look(cells(Percent(0.07), "55 %", Percent(0.205), 30.0), kind, corner=(2, 1))
     assert found.table.features[:4, 1].tolist() == [7, 55, 20.5, 30]
+
+
+def test_a_fraction_that_is_a_text_in_a_percent_cell_gets_a_note(look):
+    found, _ = look(cells(PercentText("0.31"), PercentText("0.5")), "xlsx")
+    assert (found.columns[1].maximum, ("layout", None, 2) in noted(found)) == (0.5, True)
 
 
 @pytest.mark.parametrize("kind", ["sav", "dta"])
@@ -228,6 +233,12 @@ def test_only_a_close_name_is_suggested(tmp_path, given, meant):
     with pytest.raises(ConfigurationError) as caught:
         user_tables.look(path, label=given)
     assert (f"did you mean {meant!r}" in str(caught.value), "did you mean" in str(caught.value)) == (bool(meant),) * 2
+
+
+def test_questions_are_shown_if_their_answers_would_leave_no_column(tmp_path):
+    path = saved(tmp_path / "t.csv", {"x": cells("", "", 1, 2), "state": STATES})
+    found, choices = ready_command.previewed(user_tables.look(path, label="state"), Choices())
+    assert (("mostly empty", "x") in noted(found), choices) == (True, None)
 
 
 @pytest.mark.parametrize("label", [None, "state"])
