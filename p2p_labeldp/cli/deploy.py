@@ -200,9 +200,9 @@ def _network(subnet: str | None) -> ipaddress.IPv4Network | None:
 
 
 def _source(configuration: str) -> str:
-    from p2p_labeldp import config
+    from p2p_labeldp.config import locate, text_files
 
-    return config.locate(configuration).read_text(encoding="utf-8")
+    return text_files.read(locate(configuration), field="configuration")
 
 
 def _secrets(plan: Plan) -> dict[str, str]:
