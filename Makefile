@@ -8,7 +8,7 @@ WORKERS := -n 5 --dist loadfile --no-loadscope-reorder
 # The package alone, unless the environment already has the tools too.
 PACKAGE := $(or $(wildcard $(BIN)/.installed),$(BIN)/.package)
 
-.PHONY: help install versions demo docs configuration check collect test coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers clean
+.PHONY: help install versions demo docs configuration check collect test coverage test-oldest lint types types-elsewhere soak soak-sites soak-containers soak-kubernetes clean
 
 help:  ## what can be made
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -86,6 +86,9 @@ soak-containers: install  ## kills, pauses and disconnects 20 containers during 
 	[ "$(BASE)" != p2p-labeldp-base ] || docker image inspect $(BASE) > /dev/null 2>&1 || configs/deploy/make-base $(BASE)
 	PYTHON=$(BIN)/python configs/deploy/build-image $(BASE)
 	$(BIN)/python tests/end_to_end/containers.py
+
+soak-kubernetes: install  ## deletes, drains and kills pods during rounds, on a cluster of its own; needs root and says what else; about 10 minutes
+	PYTHONPATH=tests $(BIN)/python -m end_to_end.cluster
 
 clean:  ## remove what make made
 	rm -rf $(VENV) .venv-oldest build dist .coverage* .pytest_cache .mypy_cache .ruff_cache .import_linter_cache

@@ -4,65 +4,73 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
 import typer
 
+from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.data_source import Overrides
+from p2p_labeldp.cli.output import next_commands, table_notes
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
+    from p2p_labeldp.config import Config
     from p2p_labeldp.deployment.plan import Plan
+
+_SHARDS = 8  # without --peers; they fit the memory of a laptop
+_OF_RUN = (*(option[2:].replace("-", "_") for option in data_source.OF_A_TABLE.values()), "clusters", "epsilon")
+"""Options that both commands share with ``run``."""
 
 HELP = """Write Docker Compose or Kubernetes files for one round.
 
 The files contain a new key and the example of every peer. So use this only for trials, or if one owner holds all
 examples. With several owners, each one runs `peer` with a key of its own.
 
+A table is read as by `run`. The learner gets its clusters, classes and how its columns are read, but no label.
+
 Example:
 
 \b
-    p2p-labeldp deploy compose breast-cancer --peers 100 --shards 20 --out round
-    docker compose --project-directory round --file round/compose.yaml up
+    p2p-labeldp deploy compose patients.csv --label diagnosis --epsilon 1 --out round
+    docker compose -f round/compose.yaml up
 """
 
 COMPOSE_HELP = """Write a Docker Compose file for one machine.
 
-Writes compose.yaml, round.toml and secrets/, which only its owner can read. Refuses more containers than Compose, a
-bridge network, the subnet or the memory allows.
+Writes compose.yaml, the learner's settings and secrets/, which only its owner can read. Prints the next commands.
+Refuses more containers than Compose, a bridge network, the subnet or the memory allows.
 
-Example:
+Examples:
 
 \b
-    p2p-labeldp deploy compose breast-cancer --peers 100 --shards 20 --out round
-    docker compose --project-directory round --file round/compose.yaml up
-    docker compose --project-directory round --file round/compose.yaml cp learner:/state/result result
+    p2p-labeldp deploy compose patients.csv --label diagnosis --epsilon 1 --out round
+    p2p-labeldp deploy compose breast-cancer --peers 100 --shards 8 --out round
 """
 
 K8S_HELP = """Write the files for a Kubernetes cluster.
 
-Both peers.yaml and learner.yaml contain secrets. They fit the API's schema, but have never been tried on a cluster. The
-learner opens the round when it starts, so create it after the peers are ready.
+Writes peers.yaml and learner.yaml, which contain secrets, and result.yaml. Prints the next commands. The cluster needs
+the image: push it to a registry, and give its name with --image.
 
-Example:
+Examples:
 
 \b
-    p2p-labeldp deploy k8s breast-cancer --peers 400 --shards 40 --image registry.example/p2p-labeldp --out round
-    kubectl create -f round/peers.yaml
-    kubectl wait --timeout=10m --for=jsonpath='{.status.ready}'=40 job/p2p-peers
-    kubectl create -f round/learner.yaml
+    p2p-labeldp deploy k8s patients.csv --label diagnosis --image registry.example/p2p-labeldp:1 --out round
+    p2p-labeldp deploy k8s breast-cancer --peers 400 --shards 8 --storage-class shared --out round
 """
 
 app = typer.Typer(help=HELP, rich_markup_mode=None, add_completion=False)
 
-Configuration: TypeAlias = Annotated[str, typer.Argument(metavar="NAME|PATH", help="Configuration of the round.")]
-Peers: TypeAlias = Annotated[int, typer.Option(metavar="N", help="Number of peers, one example each.")]
+Configuration: TypeAlias = data_source.Configuration
+Peers: TypeAlias = Annotated[
+    int | None, typer.Option(metavar="N", help="Number of peers, one example each. Default: all training rows.")
+]
 Shards: TypeAlias = Annotated[
-    int | None, typer.Option(metavar="M", help="Number of containers for the peers. Default: one per peer.")
+    int | None,
+    typer.Option(metavar="M", help=f"Number of containers for the peers. Default: {_SHARDS}; with --peers, one each."),
 ]
 Out: TypeAlias = Annotated[str, typer.Option(metavar="DIR", help="New or empty directory for the files.")]
 Examples: TypeAlias = Annotated[
@@ -77,9 +85,9 @@ Image: TypeAlias = Annotated[str, typer.Option(metavar="IMAGE", help="Image that
 
 @app.command("compose", help=COMPOSE_HELP)
 def compose(
-    configuration: Configuration,
-    peers: Peers,
-    out: Out,
+    configuration: Configuration = None,
+    peers: Peers = None,
+    out: Out = ...,  # type: ignore[assignment]  # required
     shards: Shards = None,
     examples: Examples = None,
     image: Image = "p2p-labeldp",
@@ -90,40 +98,49 @@ def compose(
         int | None, typer.Option(metavar="MIB", help="Memory of the machine that runs it. Default: free memory here.")
     ] = None,
     overrides: Overrides = None,
+    csv: data_source.Csv = None,
+    label: data_source.Label = None,
+    classes: data_source.Classes = None,
+    leave_out: data_source.LeaveOut = None,
+    keep: data_source.Keep = None,
+    separator: data_source.Separator = None,
+    decimal: data_source.Decimal = None,
+    encoding: data_source.Encoding = None,
+    read: data_source.Read = None,
+    sheet: data_source.Sheet = None,
+    clusters: data_source.Clusters = None,
+    epsilon: data_source.Epsilon = None,
 ) -> None:
     """Runs ``p2p-labeldp deploy compose``, which ``COMPOSE_HELP`` describes."""
+    arguments = dict(locals())
+
     from p2p_labeldp.deployment import compose as composing
-    from p2p_labeldp.deployment import plan as planning
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
+    from p2p_labeldp.deployment.plan import check_machine
     from p2p_labeldp.engines.processes import machine_limits
 
-    limits = machine_limits.read()
-    free_mib = None if limits.memory is None else limits.memory >> 20
-    with _counted(shards):
-        shards = peers if shards is None else shards
-        planning.check_sizes(peers=peers, shards=shards)
-        planning.check_machine(
-            peers=peers, shards=shards, memory_mib=free_mib if memory is None else memory, subnet=_network(subnet)
-        )
-    hosts = [composing.shard_host(i) for i in range(shards)]
-    plan = _plan(configuration, peers, hosts, composing.LEARNER, examples, overrides, limits.cores)
+    def hosts(peers: int, shards: int) -> list[str]:
+        free = machine_limits.read().memory
+        mib = free >> 20 if memory is None and free is not None else memory
+        check_machine(peers=peers, shards=shards, memory_mib=mib, subnet=_network(subnet))
+        return [composing.shard_host(i) for i in range(shards)]
+
+    plan, chosen, settings = _plan(arguments, hosts, composing.LEARNER)
     uid, gid = secrets_owner()
     document = composing.document(plan, image=image, user=f"{uid}:{gid}", subnet=subnet)
-    heading = f"{peers} peers in {shards} containers, and a learner. Written by `p2p-labeldp deploy compose`."
-    write(
-        out,
-        public={"compose.yaml": as_yaml([document], heading=heading), "round.toml": _source(configuration)},
-        secret=_secrets(plan),
-    )
+    what = f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
+    text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
+    write(out, public={"compose.yaml": text, plan.learner_file: settings}, secret=_secrets(plan))
     warn_about_secrets(out)
-    typer.echo(f"{out}/compose.yaml: {peers} peers in {shards} containers, and a learner")
+    _note_losses(plan, chosen)
+    typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=chosen.data.csv)}")
 
 
 @app.command("k8s", help=K8S_HELP)
 def k8s(
-    configuration: Configuration,
-    peers: Peers,
-    out: Out,
+    configuration: Configuration = None,
+    peers: Peers = None,
+    out: Out = ...,  # type: ignore[assignment]  # required
     shards: Shards = None,
     examples: Examples = None,
     image: Image = "p2p-labeldp",
@@ -132,62 +149,110 @@ def k8s(
         str | None,
         typer.Option(metavar="NAME", help="Storage class with ReadWriteMany. With it, peers outlast their pods."),
     ] = None,
+    csv: data_source.Csv = None,
+    label: data_source.Label = None,
+    classes: data_source.Classes = None,
+    leave_out: data_source.LeaveOut = None,
+    keep: data_source.Keep = None,
+    separator: data_source.Separator = None,
+    decimal: data_source.Decimal = None,
+    encoding: data_source.Encoding = None,
+    read: data_source.Read = None,
+    sheet: data_source.Sheet = None,
+    clusters: data_source.Clusters = None,
+    epsilon: data_source.Epsilon = None,
 ) -> None:
     """Runs ``p2p-labeldp deploy k8s``, which ``K8S_HELP`` describes."""
+    arguments = dict(locals())
     if storage_class is not None and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", storage_class):
         raise ConfigurationError(
             f"{storage_class[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
         )
     from p2p_labeldp.deployment import kubernetes
-    from p2p_labeldp.deployment import plan as planning
     from p2p_labeldp.deployment.files import as_yaml, write
-    from p2p_labeldp.engines.processes import machine_limits
 
-    with _counted(shards):
-        shards = peers if shards is None else shards
-        planning.check_sizes(peers=peers, shards=shards)
+    def hosts(peers: int, shards: int) -> list[str]:
         kubernetes.check(shards)
-    hosts = [kubernetes.shard_host(i) for i in range(shards)]
-    plan = _plan(configuration, peers, hosts, kubernetes.LEARNER, examples, overrides, machine_limits.read().cores)
-    untried = "Fits the API's schema; never tried on a cluster. Contains secrets."
-    peers_yaml = as_yaml(
-        kubernetes.peers(plan, image=image, storage_class=storage_class),
-        heading=f"{peers} peers in {shards} pods. {untried}",
-    )
-    learner_yaml = as_yaml(
-        kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=_source(configuration)),
-        heading=f"The learner. Create it after the peers are ready: it opens the round when it starts. {untried}",
-    )
-    write(out, public={}, secret={"peers.yaml": peers_yaml, "learner.yaml": learner_yaml})
+        return [kubernetes.shard_host(i) for i in range(shards)]
+
+    plan, chosen, settings = _plan(arguments, hosts, kubernetes.LEARNER)
+    what = f"{plan.peers} peers in {len(plan.shards)} pods"
+    of_peers = kubernetes.peers(plan, image=image, storage_class=storage_class)
+    of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
+    reader = as_yaml([kubernetes.reader(image=image)], heading="For `kubectl cp`. Create it after the round.")
+    secret = {
+        "peers.yaml": as_yaml(of_peers, heading=f"{what}. Contains their keys and labels."),
+        "learner.yaml": as_yaml(of_learner, heading="The learner. Contains its key."),
+    }
+    write(out, public={"result.yaml": reader}, secret=secret)
     warn_about_secrets(out)
-    typer.echo(f"{out}/peers.yaml: {peers} peers in {shards} pods; then {out}/learner.yaml: the learner")
-
-
-def _counted(shards: int | None) -> AbstractContextManager[None]:
-    """Makes errors about ``--shards`` also name ``--peers`` when the number of shards defaults to that of peers."""
-    return renaming_field({} if shards is not None else {"--shards": "--shards (not given, so --peers)"})
+    if storage_class is None:
+        _note("without --storage-class, a lost pod loses its peers' round and their record of released labels")
+    _note_losses(plan, chosen)
+    cores, mib = kubernetes.requested(plan)
+    typer.echo(f"{out}: {what}, and a learner; together they request {cores:g} cores and {mib} MiB")
+    typer.echo(next_commands.for_kubernetes(out, table=chosen.data.csv))
 
 
 def _plan(
-    configuration: str,
-    peers: int,
-    hosts: list[str],
-    learner: str,
-    examples: str | None,
-    overrides: Sequence[str] | None,
-    cores: float,
-) -> Plan:
+    arguments: Mapping[str, Any], hosts: Callable[[int, int], list[str]], learner: str
+) -> tuple[Plan, Config, str]:
+    """Reads the data and plans the deployment.
+
+    Args:
+        arguments: The command's arguments, by name.
+        hosts: Checks the numbers of peers and shards against the platform's limits, and returns the shards' hosts.
+        learner: Host name of the learner.
+
+    Returns:
+        The plan, its configuration, and the text of the learner's file.
+    """
+    from p2p_labeldp import experiment
+    from p2p_labeldp.config import locate, text_files
     from p2p_labeldp.deployment import plan as planning
     from p2p_labeldp.deployment.shard import read_content
+    from p2p_labeldp.engines.processes import machine_limits
 
-    settings = list(overrides or [])
-    with renaming_field({"data.peers": "--peers"}):
-        chosen = planning.configured(configuration, peers=peers, settings=settings)
+    peers, shards, examples = arguments["peers"], arguments["shards"], arguments["examples"]
+    options = {name: arguments[name] for name in _OF_RUN}
+    overrides = [*(arguments["overrides"] or []), *([] if peers is None else [f"data.peers={peers}"])]
+    fields = {} if peers is None else {"data.peers": "--peers"}
+    if peers is not None and shards is None:
+        shards, fields["--shards"] = peers, "--shards (not given, so --peers)"
+    with renaming_field(fields):
+        source = data_source.asked(arguments["configuration"], seed=None, overrides=overrides, **options)
+    with renaming_field({**source.options, **fields}):
+        chosen = source.config
+        if source.own:
+            chosen, _ = table_notes.chosen_clusters(chosen, seed=None, fixed=source.fixed, say=True)
+        peers = peers or len(experiment.split_of(chosen, seed=None).train_labels)
+        shards = min(peers, _SHARDS) if shards is None else shards
+        planning.check_sizes(peers=peers, shards=shards)
+        names, cores = hosts(peers, shards), machine_limits.read().cores
         files = None if examples is None else [str(Path(examples, f"{i}.json")) for i in range(peers)]
         held = None if files is None else [read_content(file, field="--examples") for file in files]
-        return planning.make(
-            chosen, peers=peers, hosts=hosts, learner=learner, examples=held, settings=settings, cores=cores
+        plan = planning.make(
+            chosen, peers=peers, hosts=names, learner=learner, examples=held, settings=source.changes, cores=cores
         )
+    if chosen.data.csv is not None and chosen.data.peers is None and chosen.data.test_share:
+        _note(f"{chosen.data.test_share:.0%} of the rows are held out and unused; --set data.test_share=0 deploys all")
+    return plan, chosen, plan.public_round or text_files.read(locate(source.title), field="configuration")
+
+
+def _note_losses(plan: Plan, chosen: Config) -> None:
+    """Says if the round cannot do without one of its shards, and how to plan for peers that leave."""
+    share, mechanism = plan.largest / plan.peers, chosen.mechanism
+    if share > mechanism.tolerated_loss:
+        _note(
+            f"one shard holds {share:.0%} of the peers, and mechanism.tolerated_loss is {mechanism.tolerated_loss:g};"
+            " if a shard is away during the exchange, labels are spent without reports"
+        )
+    cluster = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
+    _note(next_commands.formatted({"find the tolerated loss if peers leave": ["plan", *cluster, "--leaving", "0.1"]}))
+
+
+def _note(text: str) -> None:
+    typer.echo(f"note: {text}", err=True)
 
 
 def _network(subnet: str | None) -> ipaddress.IPv4Network | None:
@@ -197,12 +262,6 @@ def _network(subnet: str | None) -> ipaddress.IPv4Network | None:
         raise ConfigurationError(
             f"{subnet!r} given; a network such as 10.9.0.0/24 is needed", field="--subnet"
         ) from exc
-
-
-def _source(configuration: str) -> str:
-    from p2p_labeldp.config import locate, text_files
-
-    return text_files.read(locate(configuration), field="configuration")
 
 
 def _secrets(plan: Plan) -> dict[str, str]:

@@ -183,9 +183,7 @@ def command(
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)
     if not as_json:
-        shortcuts = {"clusters.count": clusters, "mechanism.target_epsilon": epsilon}
-        settings = [*(overrides or []), *(f"{key}={value}" for key, value in shortcuts.items() if value is not None)]
-        settings = [one for one in settings if not one.strip().startswith("conditions.")]  # which both would refuse
+        settings = [one for one in source.changes if not one.strip().startswith("conditions.")]  # both refuse them
         typer.echo(_next(source, settings, peers=done.result.peers, out=out, bundled=data_dir is None))
     elif out is not None and source.own and not quiet:
         typer.echo(next_commands.for_saved_run(out), err=True)

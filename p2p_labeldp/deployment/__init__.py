@@ -3,7 +3,7 @@
 - ``plan``: assigns peers to containers and checks resource limits
 - ``shard``: settings and secrets of one container of peers
 - ``compose``: the Docker Compose file, for one computer
-- ``kubernetes``: the Kubernetes files; they match the API's schema and have not been tried on a cluster
+- ``kubernetes``: the Kubernetes files
 - ``files``: writes all files, with secrets readable by their owner only
 """
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from p2p_labeldp.deployment.plan import LEARNER_PORT, OPERATOR_PORT, Plan
+from p2p_labeldp.deployment.plan import IMAGE, LEARNER_PORT, OPERATOR_PORT, Plan
 
 LEARNER = "learner"
 
@@ -28,6 +28,8 @@ def document(plan: Plan, *, image: str, user: str, subnet: str | None) -> dict[s
     if subnet is not None:
         network["ipam"] = {"config": [{"subnet": subnet}]}
     return {
+        # Compose names volumes after the project. With the folder's name, a later round would find this one's result.
+        "name": f"p2p-{plan.shards[0].learner[:12]}",
         "services": {LEARNER: _learner(plan, image=image, user=user), **shards},
         "networks": {"round": network},
         "volumes": {f"{name}-state": {} for name in (LEARNER, *shards)},
@@ -41,13 +43,14 @@ def document(plan: Plan, *, image: str, user: str, subnet: str | None) -> dict[s
 def _service(name: str, *, image: str, user: str, mib: int, files: int) -> dict[str, Any]:
     return {
         "image": image,
+        "pull_policy": "never" if image == IMAGE else "missing",  # a public registry's image of that name is not ours
         "hostname": name,
         "user": user,
         "read_only": True,
         "tmpfs": ["/tmp"],  # noqa: S108  # in the container
         "cap_drop": ["ALL"],
         "security_opt": ["no-new-privileges:true"],
-        "restart": "on-failure",
+        "restart": "on-failure:5",  # invalid input stays invalid
         "stop_grace_period": "10s",
         "mem_limit": f"{mib}m",
         "ulimits": {"nofile": {"soft": files, "hard": files}},
@@ -58,16 +61,18 @@ def _service(name: str, *, image: str, user: str, mib: int, files: int) -> dict[
 
 def _learner(plan: Plan, *, image: str, user: str) -> dict[str, Any]:
     service = _service(LEARNER, image=image, user=user, mib=plan.learner_mib, files=plan.open_files)
-    service["volumes"].append("./round.toml:/round.toml:ro")
+    service["volumes"].append(f"./{plan.learner_file}:/{plan.learner_file}:ro")
     service["secrets"] = ["learner-key"]
     service["depends_on"] = [shard_host(i) for i in range(len(plan.shards))]  # the learner opens the round
-    service["command"] = [*learner_arguments(plan, host=LEARNER), "--key", "/run/secrets/learner-key"]
+    arguments = [word for word in learner_arguments(plan, host=LEARNER) if word not in _AS_JSON]  # a person reads it
+    service["command"] = [*arguments, "--key", "/run/secrets/learner-key", "--quiet"]
     return service
 
 
 def _shard(plan: Plan, index: int, *, image: str, user: str) -> dict[str, Any]:
     name = shard_host(index)
     service = _service(name, image=image, user=user, mib=plan.shard_mib, files=plan.open_files)
+    service["attach"] = False  # `up` shows the learner only
     service["secrets"] = [f"shard-{index}"]
     service["command"] = ["shard", f"/run/secrets/shard-{index}", *SHARD_OPTIONS]
     return service
@@ -75,14 +80,16 @@ def _shard(plan: Plan, index: int, *, image: str, user: str) -> dict[str, Any]:
 
 EVERYWHERE = "0.0.0.0"  # noqa: S104  # in a container, which others reach by its host name
 OPERATOR = f"127.0.0.1:{OPERATOR_PORT}"
-SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERATOR, "--json", "--log-json"]
+RESULT = "/state/result"
+_AS_JSON = ("--json", "--log-json")
+SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERATOR, *_AS_JSON]
 
 
 def learner_arguments(plan: Plan, *, host: str) -> list[str]:
     """Returns the command-line arguments of the learner's container, except ``--key``."""
     settings = [text for setting in plan.settings for text in ("--set", setting)]
     return [
-        *("learner", "/round.toml", *settings, "--listen", f"{host}:{LEARNER_PORT}", "--bind", EVERYWHERE),
-        *("--state", "/state/learner.state", "--used", "/state/learner.used", "--out", "/state/result"),
-        *("--operator", OPERATOR, "--json", "--log-json"),
+        *("learner", f"/{plan.learner_file}", *settings, "--listen", f"{host}:{LEARNER_PORT}", "--bind", EVERYWHERE),
+        *("--state", "/state/learner.state", "--used", "/state/learner.used", "--out", RESULT),
+        *("--operator", OPERATOR, *_AS_JSON),
     ]

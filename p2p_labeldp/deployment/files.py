@@ -47,6 +47,7 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
                 os.chown(file, *secrets_owner())
         for name, text in public.items():
             (directory / name).write_bytes(text.encode())
+            (directory / name).chmod(0o644)  # whatever the umask: the containers may run as another user
     except OSError as exc:
         raise ConfigurationError(f"{out!r} cannot be written: {exc.strerror}", field="--out") from exc
 

@@ -4,6 +4,8 @@ Each pod of peers sees only its own secrets; a Kubernetes node has the secrets o
 state and result are in a volume claim. The pods of one Job cannot have separate claims, so the peers get a claim only
 with a storage class that allows sharing. Otherwise their state exists as long as the pod: a crashed container resumes,
 but a lost pod loses its record of which labels were released.
+
+A pod with a claim runs with ``--exit-status``. SIGTERM then keeps its round and fails the pod, so the Job replaces it.
 """
 
 from __future__ import annotations
@@ -16,9 +18,11 @@ from p2p_labeldp.deployment.compose import OPERATOR, SHARD_OPTIONS, learner_argu
 from p2p_labeldp.deployment.plan import FIRST_PORT, INDEXES, LEARNER_PORT, SECRET_BYTES, Plan
 from p2p_labeldp.errors import ConfigurationError
 
-PEERS, LEARNER = "p2p-peers", "p2p-learner"
+PEERS, LEARNER, READER = "p2p-peers", "p2p-learner", "p2p-result"
 RESTARTS = 1_000_000  # Kubernetes adds up the restarts of all pods, and by default ends the whole Job after 6
 USER = 10_001  # uid in the container image
+_MILLICORES = 100  # requested by each pod
+_INVALID_INPUT, _NO_REPORTS = [2], [3, 4]  # exit statuses that a new pod would repeat
 _HEALTH = (
     "import http.client as h; c = h.HTTPConnection(*'{0}'.split(':'), timeout=5); c.request('GET', '/healthz');"
     " raise SystemExit(c.getresponse().status != 200)"
@@ -41,7 +45,7 @@ def check(shards: int) -> None:
 
 
 def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[dict[str, Any]]:
-    """Returns the peers' Kubernetes objects. Create them before the learner's: the peers wait for the learner.
+    """Returns the peers' Kubernetes objects. The peers wait for the learner.
 
     With ``storage_class``, which must allow ReadWriteMany, each pod has its own folder in one volume claim.
 
@@ -78,16 +82,16 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
     if storage_class is None:
         return [service, *secrets, job]
     pod["containers"][0]["volumeMounts"][0]["subPathExpr"] = "shard-$(JOB_COMPLETION_INDEX)"
-    return [service, *secrets, _keep_state(job, "ReadWriteMany", storage_class), job]
+    return [service, *secrets, _keep_state(job, "ReadWriteMany", storage_class, final=_INVALID_INPUT), job]
 
 
 def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | None = None) -> list[dict[str, Any]]:
-    """Returns the learner's Kubernetes objects. Create them once the peers run: the learner opens the round at once.
+    """Returns the learner's Kubernetes objects. The learner waits for its quorum of peers.
 
     Args:
         plan: The deployment.
         image: Name of the container image.
-        configuration: Text of the configuration file.
+        configuration: Text of the file ``plan.learner_file``.
         storage_class: Storage class of its volume claim. Default: that of the Kubernetes cluster.
     """
     pod = _pod(
@@ -98,7 +102,7 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
         port=LEARNER_PORT,
         mounts=[
             {"name": "secrets", "mountPath": "/secrets", "readOnly": True},
-            {"name": "round", "mountPath": "/round.toml", "subPath": "round.toml", "readOnly": True},
+            {"name": "round", "mountPath": f"/{plan.learner_file}", "subPath": plan.learner_file, "readOnly": True},
         ],
         volumes=[
             {"name": "secrets", "secret": {"secretName": LEARNER, "defaultMode": 0o440}},
@@ -108,10 +112,26 @@ def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | 
     ports = [{"name": "peers", "port": LEARNER_PORT, "targetPort": LEARNER_PORT}]
     routing = {"selector": {"app": LEARNER}, "publishNotReadyAddresses": True, "ports": ports}
     service = _object("Service", LEARNER, spec=routing)
-    config_map = _object("ConfigMap", LEARNER, data={"round.toml": configuration})
+    config_map = _object("ConfigMap", LEARNER, data={plan.learner_file: configuration})
     job = _job(LEARNER, pod)
-    claim = _keep_state(job, "ReadWriteOnce", storage_class)
+    claim = _keep_state(job, "ReadWriteOnce", storage_class, final=_INVALID_INPUT + _NO_REPORTS)
     return [service, _secret(LEARNER, "learner.key", plan.learner_key + "\n"), config_map, claim, job]
+
+
+def reader(*, image: str) -> dict[str, Any]:
+    """Returns a pod that only mounts the learner's claim, because ``kubectl cp`` refuses a pod that has ended."""
+    pod = _pod(READER, image=image, arguments=["infinity"], mib=64, port=0, mounts=[], volumes=[])
+    (container,) = pod["containers"]
+    del container["ports"], container["livenessProbe"]
+    container |= {"command": ["sleep"], "volumeMounts": [{"name": "state", "mountPath": "/state", "readOnly": True}]}
+    state = {"name": "state", "persistentVolumeClaim": {"claimName": LEARNER, "readOnly": True}}
+    return _object("Pod", READER, spec=pod | {"terminationGracePeriodSeconds": 1, "volumes": [state]})
+
+
+def requested(plan: Plan) -> tuple[float, int]:
+    """Returns the cores and the MiB of memory that the learner and all peers request together."""
+    shards = len(plan.shards)
+    return (shards + 1) * _MILLICORES / 1000, shards * (plan.shard_mib // 2) + plan.learner_mib // 2
 
 
 def encoded(shard: msgspec.Struct) -> str:
@@ -132,15 +152,19 @@ def _secret(name: str, key: str, text: str) -> dict[str, Any]:
     return _object("Secret", name, type="Opaque", stringData={key: text})
 
 
-def _keep_state(job: dict[str, Any], access: str, storage_class: str | None) -> dict[str, Any]:
-    """Moves a Job's state into a volume claim, so that a new pod can resume it. Returns the claim."""
+def _keep_state(job: dict[str, Any], access: str, storage_class: str | None, *, final: list[int]) -> dict[str, Any]:
+    """Moves a Job's state into a volume claim, so that a new pod can resume it. Returns the claim.
+
+    The exit statuses in ``final`` fail the Job.
+    """
     name, pod = job["metadata"]["name"], job["spec"]["template"]["spec"]
     pod["volumes"][0] = {"name": "state", "persistentVolumeClaim": {"claimName": name}}
+    pod["containers"][0]["args"].append("--exit-status")
     pod["restartPolicy"] = "Never"  # a podFailurePolicy requires it
     job["spec"]["podFailurePolicy"] = {
         "rules": [
             {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
-            {"action": "FailJob", "onExitCodes": {"operator": "In", "values": [2]}},  # invalid input stays invalid
+            {"action": "FailJob", "onExitCodes": {"operator": "In", "values": final}},
         ]
     }
     spec: dict[str, Any] = {"accessModes": [access], "resources": {"requests": {"storage": "5Gi"}}}
@@ -182,12 +206,14 @@ def _pod(
             "runAsUser": USER,
             "runAsGroup": USER,
             "fsGroup": USER,
+            "fsGroupChangePolicy": "OnRootMismatch",  # otherwise each new pod opens the state files to its group
             "seccompProfile": {"type": "RuntimeDefault"},
         },
         "containers": [
             {
                 "name": name,
                 "image": image,
+                "imagePullPolicy": "IfNotPresent",
                 "args": arguments,
                 "ports": [{"name": "peers", "containerPort": port}],
                 "securityContext": {
@@ -195,7 +221,10 @@ def _pod(
                     "allowPrivilegeEscalation": False,
                     "capabilities": {"drop": ["ALL"]},
                 },
-                "resources": {"requests": {"memory": f"{mib // 2}Mi", "cpu": "100m"}, "limits": {"memory": f"{mib}Mi"}},
+                "resources": {
+                    "requests": {"memory": f"{mib // 2}Mi", "cpu": f"{_MILLICORES}m"},
+                    "limits": {"memory": f"{mib}Mi"},
+                },
                 # A command in the container, because the operator's listener is unsigned and only on loopback.
                 "livenessProbe": {
                     "exec": {"command": ["python", "-IS", "-c", _HEALTH.format(OPERATOR)]},

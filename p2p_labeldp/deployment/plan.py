@@ -12,17 +12,21 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
 
+from msgspec.structs import replace
+
 from p2p_labeldp import config, experiment
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import config_checks
+from p2p_labeldp.experiment import config_checks, public_round
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
 
 LEARNER_PORT, FIRST_PORT, OPERATOR_PORT = 7800, 10_000, 7900
+IMAGE = "p2p-labeldp"  # the name that configs/deploy/build-image gives
 
 BRIDGE_PORTS = 1023  # ports of a Linux bridge: BR_MAX_PORTS - 1
 COMPOSE_CONTAINERS = 100  # with more containers, Compose stalls
@@ -42,6 +46,9 @@ START_SECONDS = 2.0
 _EXCHANGE_SECONDS, _EXCHANGE_TIMES = 10.0, 2.0
 """The exchange phase has a constant part and a multiple of a local run's length. Deployed members store an answer for
 each call, and the peers of a container wait for its disk in turn."""
+_LEAST_SECONDS = {"join": 300.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
+"""Shortest default of each phase. Containers can take minutes to start, and a lost message takes seconds to repeat.
+With a quorum, a round without faults does not wait for these deadlines."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,11 +59,26 @@ class Plan:
         settings: Changes to the configuration file for the learner, each as ``section.key=value``.
         learner_key: The learner's secret, in hex.
         shards: Settings of each container of peers.
+        public_round: Text of the file that the learner gets in place of the configuration, with the clusters and
+            without labels. None if the learner's image has all data that the configuration names.
+        smallest_cluster: Number of members of the smallest cluster.
     """
 
     settings: tuple[str, ...]
     learner_key: str
     shards: tuple[Shard, ...]
+    public_round: str | None = None
+    smallest_cluster: int = 0
+
+    @property
+    def peers(self) -> int:
+        """Number of all peers."""
+        return sum(len(shard.peers) for shard in self.shards)
+
+    @property
+    def learner_file(self) -> str:
+        """Name of the file that describes the round to the learner."""
+        return "round.toml" if self.public_round is None else f"round{public_round.SUFFIX}"
 
     @property
     def largest(self) -> int:
@@ -71,7 +93,7 @@ class Plan:
     @property
     def learner_mib(self) -> int:
         """Memory limit of the learner, in MiB."""
-        return round(ALLOWANCE * (LEARNER_MIB + PEER_MIB * sum(len(shard.peers) for shard in self.shards)))
+        return round(ALLOWANCE * (LEARNER_MIB + PEER_MIB * self.peers))
 
     @property
     def open_files(self) -> int:
@@ -171,6 +193,8 @@ def make(
             "given, but `deploy` creates no enrolments for its peers; remove this setting", field="policy.enrolment_key"
         )
     config_checks.deployable(chosen)
+    if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
+        chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))
     prepared = experiment.prepare(chosen, engine="processes", seed=None)
     study, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())
@@ -188,9 +212,6 @@ def make(
     # A peer's host and port are public and give its index, so the index must not show the order of the examples.
     examples = sorted(examples, key=lambda example: (example.features, example.label))
     random.SystemRandom().shuffle(examples)
-    given = chosen.exchange.deadlines.join
-    join = prepared.pace.join + START_SECONDS * len(hosts) / max(cores, 1.0) if given is None else given
-    exchange = chosen.exchange.deadlines.exchange or round(_EXCHANGE_SECONDS + _EXCHANGE_TIMES * prepared.pace.exchange)
     learner_key = secure().to_hex()
     at_learner = Address(_id(learner_key), learner, LEARNER_PORT)
     keys = [secure().to_hex() for _ in range(peers)]
@@ -213,12 +234,32 @@ def make(
         )
         for shard, host in enumerate(hosts)
     )
-    lengths = f"join={join:.0f}", f"exchange={exchange}"
+    timing = _timing(prepared, start_seconds=START_SECONDS * len(hosts) / max(cores, 1.0))
+    in_image = chosen.data.name in SOURCES and chosen.topology.path is None
     return Plan(
-        settings=(*settings, f"data.peers={peers}", *(f"exchange.deadlines.{one}" for one in lengths)),
+        settings=(*settings, f"data.peers={peers}", *timing) if in_image else timing,
         learner_key=learner_key,
         shards=shards,
+        public_round=None if in_image else public_round.of(prepared).to_json(),
+        smallest_cluster=least,
     )
+
+
+def _timing(prepared: experiment.Prepared, *, start_seconds: float) -> tuple[str, ...]:
+    """Returns the settings for the quorum, the gossip period and the phases. A value of the configuration is kept.
+
+    The learner's own defaults would depend on its cores, and it may have to resume its round on another computer.
+    """
+    pace, given = prepared.pace, prepared.config.exchange.deadlines
+    needed = {
+        "join": pace.join + start_seconds,
+        "exchange": _EXCHANGE_SECONDS + _EXCHANGE_TIMES * pace.exchange,
+        "closing": pace.closing,
+        "report": pace.report,
+    }
+    lengths = {name: getattr(given, name) or round(max(needed[name], least)) for name, least in _LEAST_SECONDS.items()}
+    deadlines = (f"exchange.deadlines.{name}={seconds}" for name, seconds in lengths.items())
+    return f"exchange.quorum={prepared.study.terms.quorum}", f"network.gossip_period={pace.gossip_period}", *deadlines
 
 
 def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Config:

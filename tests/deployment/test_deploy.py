@@ -1,17 +1,21 @@
 """The files that ``deploy`` writes, and the deployments that it refuses."""
 
 import json
+import os
 import re
+import shlex
 import stat
 from pathlib import Path
 
 import kubernetes_validate
 import pytest
 import yaml
+from end_to_end.cluster import write_table
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.deployment.shard import read
+from p2p_labeldp.experiment import public_round
 from p2p_labeldp.protocol.address import parse_address
 
 SMALL = ("breast-cancer", "--peers", "40", "--shards", "4", "--set", "clusters.count=2", "--set", "policy.epsilon=2")
@@ -113,7 +117,6 @@ def test_kubernetes_files_match_the_schema_of_the_api(deployed):
     kinds = []
     for file in (out / "peers.yaml", out / "learner.yaml"):
         assert stat.S_IMODE(file.stat().st_mode) == 0o600
-        assert "never tried on a cluster" in file.read_text()
         for document in documents(file):
             kubernetes_validate.validate(document, version, strict=True)
             kinds.append(document["kind"])
@@ -187,7 +190,7 @@ def test_examples_of_the_user_are_deployed(deployed, tmp_path):
 @pytest.mark.parametrize(
     ("platform", "arguments", "message"),
     [
-        ("compose", ["--peers", "1"], "--peers: 1 given; at least 2 are needed"),
+        ("compose", ["--peers", "1"], "--peers: 1 given; it must be a whole number from 2"),
         ("compose", ["--peers", "30", "--shards", "31"], "--shards: 31 given; it must be from 1 to 30"),
         ("compose", ["--peers", "1100"], "--shards (not given, so --peers): 1100 given; it must be at most 1022"),
         ("compose", ["--peers", "101", "--memory", "99999"], "it must be at most 99"),
@@ -231,7 +234,131 @@ def test_a_directory_that_is_not_empty_is_not_changed(tmp_path, capsys):
     assert [file.name for file in tmp_path.iterdir()] == ["mine"]
 
 
-@pytest.mark.parametrize(("given", "seconds"), [([], "22"), (["--set=exchange.deadlines.exchange=3.5"], "3.5")])
-def test_the_exchange_phase_leaves_time_for_the_disks_unless_its_length_is_given(deployed, given, seconds):
-    out = deployed("compose", *SMALL, *given)
-    assert re.findall(r"deadlines\.exchange=([0-9.]+)", (out / "compose.yaml").read_text())[-1] == seconds
+def learner_of(out):
+    """Returns the learner's arguments and the text of each file that it gets, except its key."""
+    if out.name == "compose":
+        (compose,) = documents(out / "compose.yaml")
+        learner = compose["services"]["learner"]
+        assert (learner["secrets"], learner.get("environment")) == (["learner-key"], None)
+        mounted = [volume.split(":") for volume in learner["volumes"][1:]]
+        return learner["command"], {inside: (out / outside).read_text() for outside, inside, _ in mounted}
+    _, secret, config_map, _, job = documents(out / "learner.yaml")
+    (container,) = job["spec"]["template"]["spec"]["containers"]
+    assert (list(secret["stringData"]), container.get("env")) == (["learner.key"], None)
+    paths = {mount.get("subPath"): mount["mountPath"] for mount in container["volumeMounts"]}
+    return container["args"], {paths[name]: text for name, text in config_map["data"].items()}
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ([], {"quorum": "40", "join": "300", "exchange": "30", "closing": "20", "report": "20"}),
+        (["quorum=0", "deadlines.exchange=3.5", "deadlines.join=7"], {"quorum": "0", "join": "7", "exchange": "3.5"}),
+    ],
+)
+def test_the_learner_waits_for_all_peers_and_has_long_phases_unless_they_are_given(deployed, given, expected):
+    arguments, _ = learner_of(deployed("compose", *SMALL, *(f"--set=exchange.{one}" for one in given)))
+    last = dict(re.findall(r"exchange\.(?:deadlines\.)?(\w+)=(\S+)", " ".join(arguments)))
+    assert all(float(last[name]) == float(value) for name, value in expected.items())
+
+
+@pytest.fixture
+def table(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write_table(tmp_path / "my patients.csv")
+    return "my patients.csv", "--label", "diagnosis", "--epsilon", "2"
+
+
+@pytest.mark.parametrize("platform", ["compose", "k8s"])
+def test_the_learner_of_a_table_gets_the_same_whatever_the_labels_are(deployed, table, platform):
+    first = learner_of(out := deployed(platform, *table))
+    out.rename("first")
+    header, *rows = Path(table[0]).read_text().splitlines()
+    rows = [f"{row.rpartition(',')[0]},{'well' if i % 3 else 'ill'}" for i, row in enumerate(rows)]
+    Path(table[0]).write_text("\n".join([header, *rows, ""]))
+    arguments, files = learner_of(deployed(platform, *table))
+    assert (arguments, files) == first
+    Path("given.public.json").write_text(files[arguments[1]])
+    terms = public_round.read("given.public.json").prepared().deployed_terms
+    assert (terms.classes, terms.target_epsilon) == (("ill", "well"), 2.0)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "sizes"), [([], [30] * 8), (["--peers", "24"], [1] * 24), (["--set=data.peers=24"], [3] * 8)]
+)
+def test_without_peers_all_training_rows_are_in_eight_shards(deployed, table, arguments, sizes):
+    files = (deployed("compose", *table, *arguments) / "secrets").glob("shard-*.json")
+    assert [len(read(str(file)).peers) for file in files] == sizes
+
+
+def test_a_table_may_have_more_rows_than_a_local_run_has_processes(deployed, table, monkeypatch):
+    monkeypatch.setattr("p2p_labeldp.experiment.config_checks.MAX_PROCESSES", 100)
+    assert "exchange.quorum=240" in learner_of(deployed("k8s", *table))[0]
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [("data.csv=my patients.csv", "data.label=diagnosis"), ("topology.kind=file", "topology.path=edges.txt")],
+)
+def test_the_learner_needs_no_file_that_a_setting_names(deployed, table, settings):
+    Path("edges.txt").write_text("".join(f"{i} {(i + 1) % 40}\n" for i in range(40)))
+    arguments, files = learner_of(deployed("compose", *SMALL, *(f"--set={one}" for one in settings)))
+    assert list(files) == [arguments[1]] == ["/round.public.json"]
+    assert not re.search("patients|edges", " ".join(arguments))
+
+
+@pytest.mark.parametrize(("platform", "program"), [("compose", "docker"), ("k8s", "kubectl")])
+def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_result(table, capsys, platform, program):
+    Path("my round-result").mkdir()
+    assert main(["deploy", platform, *table, "--shards", "2", "--out", "my round"]) == 0
+    out, err = capsys.readouterr()
+    commands = [shlex.split(line.partition(":")[2]) for line in out.splitlines()[1:]]
+    *run, fetch, verify, predict, clean = commands
+    named = {word for command in (*run, clean) for word in command if word.endswith(".yaml")}
+    assert named == {str(file) for file in Path("my round").glob("*.yaml")}
+    assert {command[0] for command in (*run, fetch, clean)} == {program}
+    assert [fetch[-1], verify[-2:], predict[-3:]] == [
+        "my round-result-2",
+        ["verify", "my round-result-2"],
+        ["predict", "my round-result-2", "my patients.csv"],
+    ]
+    assert "one shard holds 50% of the peers" in err
+    assert ("without --storage-class" in err) == (platform == "k8s")
+    assert main(shlex.split(re.search(r" (plan .* --leaving .*)", err)[1])) == 0
+
+
+def test_two_deployments_in_folders_of_one_name_share_no_volume(deployed):
+    (first,) = documents((out := deployed("compose")) / "compose.yaml")
+    out.rename(out.with_name("first"))
+    (second,) = documents(deployed("compose") / "compose.yaml")
+    assert first["name"] != second["name"]
+
+
+def test_compose_shows_only_the_learner_pulls_no_default_image_and_gives_up(deployed):
+    usual = os.umask(0o077)
+    try:
+        out = deployed("compose")
+    finally:
+        os.umask(usual)
+    assert stat.S_IMODE((out / "round.toml").stat().st_mode) == 0o644
+    for name, service in documents(out / "compose.yaml")[0]["services"].items():
+        assert service.get("attach", True) == (name == "learner")
+        assert (service["pull_policy"], service["restart"]) == ("never", "on-failure:5")
+
+
+@pytest.mark.parametrize("claim", [[], ["--storage-class", "shared"]])
+def test_sigterm_fails_only_a_pod_whose_state_outlasts_it(deployed, claim):
+    out = deployed("k8s", *SMALL, *claim)
+    for file, kept, final in (("peers.yaml", bool(claim), [2]), ("learner.yaml", True, [2, 3, 4])):
+        job = documents(out / file)[-1]["spec"]
+        (container,) = job["template"]["spec"]["containers"]
+        assert ("--exit-status" in container["args"]) == kept
+        assert container["imagePullPolicy"] == "IfNotPresent"
+        assert not kept or job["podFailurePolicy"]["rules"][-1]["onExitCodes"]["values"] == final
+
+
+def test_the_pod_for_the_result_can_only_read_the_learners_claim(deployed):
+    (pod,) = documents(deployed("k8s") / "result.yaml")
+    kubernetes_validate.validate(pod, kubernetes_validate.latest_version(), strict=True)
+    (volume,) = pod["spec"]["volumes"]
+    assert volume["persistentVolumeClaim"] == {"claimName": "p2p-learner", "readOnly": True}

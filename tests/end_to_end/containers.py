@@ -27,7 +27,7 @@ import time
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import redirect_stdout
+from contextlib import redirect_stderr, redirect_stdout
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -169,9 +169,10 @@ class Deployment:
         self.peers = peers
         self._file = directory / "compose.yaml"
         self._killed: set[str] = set()
-        overrides = [text for setting in settings(peers) for text in ("--set", setting)]
+        full_phases = "exchange.quorum=0"  # the faults are spread over their whole length
+        overrides = [text for setting in (*settings(peers), full_phases) for text in ("--set", setting)]
         arguments = ["deploy", "compose", "breast-cancer", "--peers", str(peers), "--out", str(directory), *overrides]
-        with redirect_stdout(io.StringIO()):
+        with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
             assert command(arguments) == 0
 
     def compose(self, *arguments: str) -> None:

@@ -102,6 +102,7 @@ class Subject:
         fixed: Whether the number of clusters was given.
         seed: Seed of all random choices. None takes them from the operating system.
         options: Option that sets each configuration key, for error messages.
+        changes: The values of ``--set``, followed by ``--clusters`` and ``--epsilon`` in the same form.
     """
 
     title: str
@@ -110,6 +111,7 @@ class Subject:
     fixed: bool
     seed: int | None
     options: Mapping[str, str]
+    changes: Sequence[str] = ()
 
 
 def asked(
@@ -163,7 +165,8 @@ def asked(
         with renaming_field(options):
             chosen = config.load(configuration or DEFAULT, changes)
         seed = 0 if seed is None and chosen.data.csv is None else seed
-        return Subject(title=configuration or DEFAULT, config=chosen, own=False, fixed=True, seed=seed, options=options)
+        title = configuration or DEFAULT
+        return Subject(title=title, config=chosen, own=False, fixed=True, seed=seed, options=options, changes=changes)
     if configuration is not None:
         raise ConfigurationError(f"given together with {configuration!r}; leave one of them out", field="--csv")
     if label is None:
@@ -173,7 +176,7 @@ def asked(
     data = {"csv": csv, **{name: value for name, value in table_options.items() if value is not None}}
     with renaming_field(options):
         chosen = config.from_mapping({"data": data, "clusters": {"count": 1}}, changes)
-    return Subject(title=csv, config=chosen, own=True, fixed=fixed, seed=seed, options=options)
+    return Subject(title=csv, config=chosen, own=True, fixed=fixed, seed=seed, options=options, changes=changes)
 
 
 def _columns_of(csv: str) -> str:

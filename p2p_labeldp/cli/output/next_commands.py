@@ -36,13 +36,63 @@ def for_configuration(configuration: str, settings: Sequence[str], *, peers: int
     return formatted(commands)
 
 
+def for_compose(directory: str, *, table: str | None) -> str:
+    """Returns lines that say how to run the Compose file in a directory, use its result, and clean up."""
+    from p2p_labeldp.deployment.compose import LEARNER, RESULT
+
+    compose, result = ["docker", "compose", "-f", _file(directory, "compose.yaml")], _result_of(directory)
+    return formatted(
+        {
+            "run the round": [*compose, "up"],
+            "fetch the result": [*compose, "cp", f"{LEARNER}:{RESULT}", result],
+            **_with_result(result, table),
+            "clean up": [*compose, "down", "--volumes"],
+        }
+    )
+
+
+def for_kubernetes(directory: str, *, table: str | None) -> str:
+    """Returns lines that say how to run the Kubernetes files in a directory, use their result, and clean up."""
+    from p2p_labeldp.deployment.compose import RESULT
+    from p2p_labeldp.deployment.kubernetes import LEARNER, READER
+
+    peers, learner, reader = (["-f", _file(directory, f"{name}.yaml")] for name in ("peers", "learner", "result"))
+    result = _result_of(directory)
+    return formatted(
+        {
+            "start the round": ["kubectl", "create", *peers, *learner],
+            "wait for its end": ["kubectl", "wait", "--timeout=30m", "--for=condition=complete", f"job/{LEARNER}"],
+            "mount the result": ["kubectl", "create", *reader],
+            "wait for that pod": ["kubectl", "wait", "--timeout=5m", "--for=condition=Ready", f"pod/{READER}"],
+            "fetch the result": ["kubectl", "cp", f"{READER}:{RESULT}", result],
+            **_with_result(result, table),
+            "clean up": ["kubectl", "delete", "--ignore-not-found", *reader, *peers, *learner],
+        }
+    )
+
+
+def _file(directory: str, name: str) -> str:
+    return _argument(str(Path(directory, name)))
+
+
+def _result_of(directory: str) -> str:
+    """Returns a new name for a deployment's result. Into an existing directory, ``cp`` would copy a subdirectory."""
+    return _argument(_unused(f"{Path(directory)}-result"))
+
+
+def _with_result(result: str, table: str | None) -> dict[str, list[str]]:
+    use = {"write a page": ["report", result]} if table is None else {"predict": ["predict", result, _argument(table)]}
+    return {"check it": ["verify", result], **use}
+
+
 def formatted(commands: Mapping[str, Sequence[str]]) -> str:
-    """Formats each command as one line, after its purpose."""
+    """Formats each command as one line, after its purpose. All are ours, except those of Docker and Kubernetes."""
     from p2p_labeldp.data.user_tables.findings import quoted
 
     width = max(map(len, commands)) + 1
     return "\n".join(
-        f"to {purpose + ':':<{width}} {quoted([*_program(), *words])}" for purpose, words in commands.items()
+        f"to {purpose + ':':<{width}} {quoted(words if words[0] in ('docker', 'kubectl') else [*_program(), *words])}"
+        for purpose, words in commands.items()
     )
 
 
