@@ -30,7 +30,7 @@ from typing import Any
 
 from end_to_end.containers import check, on_disk
 from p2p_labeldp import events
-from p2p_labeldp.deployment.kubernetes import LEARNER, PEERS
+from p2p_labeldp.deployment.kubernetes import LEARNER, PEERS, READER
 from p2p_labeldp.events import Event
 
 LOCAL_CLUSTER = str(Path(__file__).with_name("local-cluster"))
@@ -190,8 +190,8 @@ class Round:
             return [found for file in Path(copy).glob("*.state") for found in read(file)]
 
     def inflict(self) -> None:
-        """Ends the victim's first pod when every peer has accepted its roster, and waits for the new pod."""
-        wait_until(lambda: self.logged("committed") == self.case.peers, "all peers had their roster")
+        """Ends the victim's first pod when peers have begun to accept their rosters, and waits for the new pod."""
+        wait_until(lambda: self.logged("committed"), "a peer had its roster")
         selector = f"app={self.case.victim}"
         before = self.get("pods", "--selector", selector)["items"]
         pod = before[0]["metadata"]["name"]
@@ -281,6 +281,8 @@ def main() -> int:
             print(f"{name}: {Round(name, cluster=cluster, folder=scratch / name).play()}", flush=True)
         except AssertionError as exc:
             print(f"{name}: FAILED: {str(exc)[:1200]}", flush=True)
+            # Its pod would keep a share of the cores, and new pods of other cases would have to wait.
+            run(LOCAL_CLUSTER, "in", cluster, "kubectl", "-n", name, "delete", "--ignore-not-found", "pod", READER)
             return False
         return True
 
