@@ -23,7 +23,8 @@ DIR is the directory that `run TABLE --label COLUMN --out DIR` wrote. FILE is a 
 needs the columns that the model uses, in any order, and no label. Its texts are read as those of the first table were.
 
 The output is the same table with further columns: the predicted class, and a score for each class, from 0 to 1. Sort by
-a score to see the likeliest rows first. A score is not a probability, because the model learned from flipped labels.
+a score to see the likeliest rows first. With two classes a score is a risk, and a rare class is predicted above a
+threshold that finds its cases. With more classes a score is no probability. The command says which rule it used.
 A row that cannot be read, for example in another unit, has no prediction. Notes name such lines, the gaps that were
 filled, and values far outside those of the first table.
 
@@ -68,6 +69,7 @@ def command(
     else:
         # Without the byte order mark, Excel reads the file in a legacy encoding.
         new_file.write(out, text.encode("utf-8" if text.isascii() else "utf-8-sig"), mode=0o666, field="--out")
+    typer.echo(model.rule, err=True)
     for problem in found.problems:
         typer.echo(f"not scored: {problem}", err=True)
     typer.echo(f"{len(found.kept)} of {len(rows)} rows scored{'' if out is None else f': {out}'}", err=True)
@@ -86,13 +88,14 @@ def scored(rows: Rows, found: NewRows, model: SavedModel) -> str:
     shown = as_texts(classes)
     more: list[list[str]] = [[""] * (1 + len(classes))] * len(rows)
     scores = model.scores(found.features)
-    for row, best, values in zip(found.kept.tolist(), scores.argmax(axis=1).tolist(), scores.tolist(), strict=True):
+    predicted = model.predicted(scores)
+    for row, best, values in zip(found.kept.tolist(), predicted.tolist(), scores.tolist(), strict=True):
         more[row] = [shown[best], *(f"{value:.4f}".replace(".", "," if commas else ".") for value in values)]
     file = io.StringIO(newline="")
     writer = csv.writer(file, delimiter=rows.separator.strip(" ") or ",", lineterminator="\n")
     writer.writerow(as_texts([*rows.names, f"predicted {label}", *(f"score {one}" for one in classes)]))
     columns = [list(map(as_texts(cells.texts).__getitem__, cells.codes.tolist())) for cells in rows.columns]
-    writer.writerows([*cells, *predicted] for *cells, predicted in zip(*columns, more, strict=True))
+    writer.writerows([*cells, *added] for *cells, added in zip(*columns, more, strict=True))
     return file.getvalue()
 
 

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 import numpy.typing as npt
+from scipy.special import expit
 
 from p2p_labeldp import randomness
 from p2p_labeldp.events import Accepted, Counted, Ended, Event, Outcome
 from p2p_labeldp.learning import from_sums
 from p2p_labeldp.learning.corrected_loss import soft_targets
+from p2p_labeldp.learning.label_sums import LabelSums, directions
+from p2p_labeldp.learning.terms import Terms
 from p2p_labeldp.mechanisms.interface import LabelMechanism, Labels
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.masked_feature_sums import GRID, Integers, MaskedFeatureSums, to_integers
@@ -29,6 +32,7 @@ class CentralRelease:
         labels: Noisy label of each peer, shape (n,).
         targets: Soft targets to train on, shape (n, K); None for the ordinary loss.
         counts: Noisy counts of ``masked_counts``, shape (C, K); None for other mechanisms.
+        feature_sums: Noisy sums of ``masked_feature_sums``, if they are for a risk model.
     """
 
     mechanism: LabelMechanism | MaskedFeatureSums
@@ -36,6 +40,7 @@ class CentralRelease:
     labels: npt.NDArray[np.int64]
     targets: npt.NDArray[np.float64] | None
     counts: npt.NDArray[np.int64] | None = None
+    feature_sums: LabelSums | None = None
 
     def counted(self) -> list[Counted]:
         """Returns an event with each cluster's noisy class counts; empty unless the mechanism is ``masked_counts``."""
@@ -57,15 +62,20 @@ def play(
     *,
     seed: int | None,
     features: npt.NDArray[np.float64] | None = None,
+    risks: bool = True,
 ) -> CentralRelease:
     """Releases all labels, with random choices from the seed, or from the operating system if it is None.
 
-    Clusters must be numbered from 0, and none may be empty. Only masked feature sums need the ``features``.
+    Clusters must be numbered from 0, and none may be empty. Only masked feature sums need the ``features``. With two
+    classes and ``risks``, they sum the terms of a risk model, and each label is drawn from the risk of its row.
     """
     if isinstance(mechanism, MaskedFeatureSums):
         assert features is not None
-        labels = model_labels(mechanism, features, labels, seed=seed)
-        return CentralRelease(mechanism=mechanism, clusters=clusters, labels=labels, targets=None)
+        if risks and mechanism.num_classes == 2:
+            labels, sums = _summed_terms(mechanism, features, labels, seed)
+        else:
+            labels, sums = model_labels(mechanism, features, labels, seed=seed), None
+        return CentralRelease(mechanism=mechanism, clusters=clusters, labels=labels, targets=None, feature_sums=sums)
     count = int(clusters.max()) + 1
     rng = randomness.curator(seed)
     if isinstance(mechanism, MaskedCounts):
@@ -87,6 +97,21 @@ def play(
     return CentralRelease(
         mechanism=mechanism, clusters=clusters, labels=released.labels, targets=targets, counts=released.counts
     )
+
+
+def _summed_terms(
+    mechanism: MaskedFeatureSums, features: npt.NDArray[np.float64], labels: Labels, seed: int | None
+) -> tuple[Integers, LabelSums]:
+    """Releases the noisy sum of the terms of class 1. Returns labels drawn from the fitted risks, and the sum."""
+    terms = Terms.of(features)(features)
+    rows = (GRID * directions(terms)).astype(np.int64)  # rounds towards 0, so no norm grows
+    [totals] = mechanism.release(rows, labels, ShareWords(seed))
+    sums = LabelSums(
+        weights=rows.T / GRID, totals=totals / GRID, variance=len(rows) * mechanism.share_variance / GRID**2
+    )
+    fitted, public = sums.fit(terms), randomness.numpy_generator(0, randomness.Stream.DATA, 4)
+    drawn = public.random(len(rows)) < expit(fitted[0] + terms @ fitted[1:])  # needs no secret
+    return drawn.astype(np.int64), replace(sums, coefficients=fitted)
 
 
 def weights(

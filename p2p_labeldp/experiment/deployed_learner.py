@@ -180,6 +180,7 @@ def _trained(prepared: Prepared, collected: Collected, events: list[Event], keys
         versions=versions(),
         complete=collected.complete,
         unverified=not prepared.split.verified,
+        verdict=training.judged(prepared, model, noisy, noisy.flips or {}) if training.has_risks(prepared) else None,
     )
     basis = Basis(
         engine=Engine.DEPLOYMENT,

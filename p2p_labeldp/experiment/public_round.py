@@ -17,7 +17,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.config import Config
-from p2p_labeldp.data import clustering, user_tables
+from p2p_labeldp.data import clustering, datasets, user_tables
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading, feature_columns
@@ -63,6 +63,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         fitted, names = clustering.Clustering.from_payload(self.clustering), self.reading.features
         if (fitted.count, fitted.dimension) != (len(self.sizes), len(names)):
             raise ConfigurationError("does not fit the columns and sizes; write the file again", field="clustering")
+        name = self.config.data.name or ""
         rows, labels = np.empty((0, len(names))), np.empty(0, dtype=np.uint8)
         split = Split(
             train_features=rows,
@@ -70,7 +71,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
             test_features=rows,
             test_labels=labels,
             label_space=self.reading.label_space,
-            name=user_tables.NAME,
+            name=name if name in datasets.known() else user_tables.NAME,  # it decides on the model, as in a local run
             feature_names=names,
         )
         known = clustering.Clustered(clustering=fitted, clusters=np.repeat(np.arange(fitted.count), self.sizes))

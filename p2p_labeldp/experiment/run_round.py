@@ -22,7 +22,7 @@ from p2p_labeldp.engines import population, table, virtual
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
-from p2p_labeldp.experiment import central_release, conditions
+from p2p_labeldp.experiment import central_release, conditions, training
 from p2p_labeldp.experiment.preparation import Prepared
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.protocol.roster import plan_for, plan_together
@@ -169,6 +169,7 @@ def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
         targets=targets,
         features=np.array([report.features for report in reports], dtype=np.float64).reshape(len(reports), width),
         labels=np.array([report.label for report in reports], dtype=np.int64),
+        flips=None if collected.counted else {roster.cluster: roster.flip_probability for roster in collected.rosters},
         names=prepared.split.feature_names,
     )
 
@@ -211,6 +212,7 @@ def _population(prepared: Prepared) -> RoundResult:
             clusters=played.clusters[reporters],
             features=study.features[reporters],
             labels=played.reports[reporters].astype(np.int64),
+            flips=dict(enumerate(flips)),
             names=prepared.split.feature_names,
         ),
         seconds={"round": time.monotonic() - began},
@@ -220,7 +222,14 @@ def _population(prepared: Prepared) -> RoundResult:
 def _central(prepared: Prepared, mechanism: AnyMechanism) -> RoundResult:
     """Releases all labels at once. No peer abstains, because none waits for another."""
     began, study = time.monotonic(), prepared.study
-    played = central_release.play(mechanism, study.labels, prepared.clusters, seed=study.seed, features=study.features)
+    played = central_release.play(
+        mechanism,
+        study.labels,
+        prepared.clusters,
+        seed=study.seed,
+        features=study.features,
+        risks=training.has_risks(prepared),
+    )
     return RoundResult(
         facts=_LazyEvents(played.facts),
         outcomes={Outcome.REPORTED.value: len(study)},
@@ -233,6 +242,7 @@ def _central(prepared: Prepared, mechanism: AnyMechanism) -> RoundResult:
             targets=played.targets,
             names=prepared.split.feature_names,
             counts=played.counts,
+            feature_sums=played.feature_sums,
         ),
         counted=played.counted(),
         seconds={"round": time.monotonic() - began},

@@ -10,9 +10,8 @@ from p2p_labeldp import config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.events import Event, Outcome
-from p2p_labeldp.experiment.preparation import PUBLIC_SEED
+from p2p_labeldp.experiment import training
 from p2p_labeldp.experiment.running import Run, versions
-from p2p_labeldp.learning import erm
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.results import round_guarantees, site_views
@@ -40,6 +39,7 @@ def learn_from_sites(
         features=np.array([report.features for report in reports], dtype=np.float64),
         labels=np.array([report.label for report in reports], dtype=np.int64),
         names=reading.features,
+        flips={roster.cluster: roster.flip_probability for roster in rosters},
     )
     classes, members = reading.label_space, sum(roster.size for roster in rosters)
     clusters = round_guarantees.of_clusters(rosters, settings, len(classes))
@@ -67,6 +67,6 @@ def learn_from_sites(
         basis=Basis(
             engine=Engine.DEPLOYMENT, num_classes=len(classes), rosters=rosters, evidence=collected.evidence, keys=keys
         ),
-        model=erm.fit(settings.learner.model, noisy.features, noisy.labels, label_space=classes, seed=PUBLIC_SEED),
+        model=training.fit_reports(noisy, settings.learner.model, label_space=classes),
         reading=reading,
     )

@@ -2,40 +2,93 @@
 
 from __future__ import annotations
 
+import math
 import warnings
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
-import msgspec
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import majority
-from p2p_labeldp.experiment.central_release import play
-from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.experiment.preparation import PUBLIC_SEED, Prepared
 from p2p_labeldp.learning import erm
+from p2p_labeldp.learning.calibration import Calibration
+from p2p_labeldp.learning.label_sums import LabelSums
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results.result import Accuracy, Noisy
-from p2p_labeldp.results.verdict import Usefulness, Verdict, commonest_class, verdict_of
+from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
+from p2p_labeldp.results.verdict import Verdict, commonest_class, verdict_of
 
-TRIED_ROWS = 20_000  # held-out rows that another mechanism is tried on
+TRIED_ROWS = 20_000  # unused, but a released name
+
+
+def has_risks(prepared: Prepared) -> bool:
+    """Returns whether the data are a user's table with two classes. Built-in data sets keep the paper's model."""
+    return prepared.split.name == user_tables.NAME and len(prepared.split.label_space) == 2
 
 
 def fit(prepared: Prepared, noisy: Noisy) -> Any:
     """Returns a model fitted to the reports; None if there are none."""
-    return _fitted(prepared, noisy.features, noisy.labels, noisy.targets) if len(noisy.labels) else None
+    return fit_reports(
+        noisy,
+        prepared.config.learner.model,
+        label_space=prepared.split.label_space,
+        mechanism=prepared.mechanism,
+        risks=has_risks(prepared),
+        seed=prepared.public_seed,
+    )
 
 
-def _fitted(
-    prepared: Prepared,
-    features: npt.NDArray[np.float64],
-    labels: npt.NDArray[np.integer[Any]],
-    targets: npt.NDArray[np.float64] | None = None,
+def fit_reports(
+    noisy: Noisy,
+    model_name: str,
+    *,
+    label_space: LabelSpace,
+    mechanism: object = None,
+    risks: bool = True,
+    seed: int = PUBLIC_SEED,
 ) -> Any:
-    name, label_space = prepared.config.learner.model, prepared.split.label_space
-    if targets is not None and name == erm.CORRECTED:
-        return erm.fit_targets(features, targets)
-    return erm.fit(name, features, labels, label_space=label_space, seed=prepared.public_seed)
+    """Returns a model fitted to a mechanism's output; None if there are no reports. Every learner calls this function.
+
+    Args:
+        noisy: The output.
+        model_name: A key of ``erm.MODELS``.
+        label_space: The classes.
+        mechanism: The mechanism; None for resampling.
+        risks: Whether to fit a ``RiskModel``. It also needs two classes, and a mechanism whose noise is known here.
+        seed: Public seed of the training.
+    """
+    if not len(noisy.labels):
+        return None
+    if risks and len(label_space) == 2 and (sums := _label_sums(noisy, mechanism)) is not None:
+        from p2p_labeldp.learning import risk_model
+
+        return risk_model.fit(model_name, noisy.features, noisy.labels, sums, label_space=label_space, seed=seed)
+    if noisy.targets is not None and model_name == erm.CORRECTED:
+        return erm.fit_targets(noisy.features, noisy.targets)
+    return erm.fit(model_name, noisy.features, noisy.labels, label_space=label_space, seed=seed)
+
+
+def _label_sums(noisy: Noisy, mechanism: object) -> LabelSums | None:
+    """Describes the output as noisy sums of labels; None if it has no such form."""
+    if noisy.flips is not None:
+        flips = np.array([noisy.flips[cluster] for cluster in noisy.clusters.tolist()])
+        return LabelSums.of_reports(noisy.clusters, noisy.labels, flips)
+    if isinstance(mechanism, UniformRR | NoPrivacy):
+        flip = mechanism.flip_probability if isinstance(mechanism, UniformRR) else 0.0
+        return LabelSums.of_reports(np.arange(len(noisy.labels)), noisy.labels, flip)
+    if isinstance(mechanism, MaskedCounts) and noisy.counts is not None:
+        # The shares of the honest members add up to discrete Laplace noise, and the others add theirs too.
+        laplace = 2 * math.exp(-mechanism.epsilon) / math.expm1(-mechanism.epsilon) ** 2
+        honest = 1 - mechanism.tolerated_loss - mechanism.colluding_share
+        return LabelSums.of_counts(noisy.clusters, noisy.counts, laplace / honest)
+    return noisy.feature_sums if isinstance(noisy.feature_sums, LabelSums) else None
 
 
 def measured(prepared: Prepared, model: Any) -> float:
@@ -53,8 +106,16 @@ def accuracy_of(prepared: Prepared, model: Any) -> Accuracy:
 def yardsticks(prepared: Prepared) -> tuple[float, float]:
     """Returns two non-private baselines: the accuracy of training on true labels, and of the majority class."""
     split = prepared.split
-    model = _fitted(prepared, split.train_features, split.train_labels)
-    return measured(prepared, model), majority(split.train_labels, split.test_labels, label_space=split.label_space)
+    baseline = majority(split.train_labels, split.test_labels, label_space=split.label_space)
+    return measured(prepared, non_private_model(prepared)), baseline
+
+
+def non_private_model(prepared: Prepared) -> Any:
+    """Returns the model that is fitted in the same way to the true labels."""
+    split = prepared.split
+    labels = split.train_labels.astype(np.int64)
+    true = Noisy(peers=range(len(labels)), clusters=prepared.clusters, features=split.train_features, labels=labels)
+    return fit(replace(prepared, mechanism=NoPrivacy(num_classes=len(split.label_space))), true)
 
 
 def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, float]) -> Verdict | None:
@@ -62,45 +123,38 @@ def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, flo
     split = prepared.split
     if model is None or not len(split.test_labels):
         return None
-    verdict = verdict_of(
+    return verdict_of(
         _predicted(model, split.test_features),
         split.test_labels,
         label_space=split.label_space,
         commonest=commonest_class(noisy.labels, noisy.clusters, flips, len(split.label_space)),
         flip=max(flips.values(), default=0.0),
+        risk=_risk_figures(prepared, model),
     )
-    if verdict.usefulness is Usefulness.USEFUL or prepared.mechanism is not None:
-        return verdict
-    return msgspec.structs.replace(verdict, advice=[*_uniform_rr_advice(prepared), *verdict.advice])
 
 
-def _uniform_rr_advice(prepared: Prepared) -> list[str]:
-    """Returns a note that recommends UniformRR if a trial on the held-out rows gives a useful model, otherwise [].
+def _risk_figures(prepared: Prepared, model: Any) -> RiskFigures | None:
+    split = prepared.split
+    if not has_risks(prepared) or np.ptp(split.test_labels) == 0:
+        return None
+    calibration = getattr(model, "calibration_", Calibration())
+    return figures_of(
+        scores(model, split.test_features, calibration.case),
+        split.test_labels == calibration.case,
+        case=split.label_space.classes[calibration.case],
+        threshold=calibration.threshold,
+        calibrated=hasattr(model, "calibration_"),
+    )
 
-    Members of a cluster report each other's labels. If clusters mix the classes, a model learns little from that, even
-    without flips. UniformRR leaves each label with its own row, and flips more of them. The labels of the held-out rows
-    are not protected, so trying it on them costs no privacy. A real run has more rows, so its model is usually better.
-    """
-    split, epsilon = prepared.split, prepared.config.mechanism.target_epsilon
-    order = np.random.default_rng(prepared.public_seed).permutation(len(split.test_labels))[:TRIED_ROWS]
-    if epsilon is None or len(order) < 2:
-        return []
-    mechanism = UniformRR.calibrated(num_classes=len(split.label_space), epsilon=epsilon)
-    predicted = np.empty(len(split.test_labels), dtype=np.int64)
-    for train, test in ((order[::2], order[1::2]), (order[1::2], order[::2])):
-        released = play(mechanism, split.test_labels[train], np.zeros(len(train), dtype=np.int64), seed=0)
-        model = _fitted(prepared, split.test_features[train], released.labels, released.targets)
-        predicted[test] = _predicted(model, split.test_features[test])
-    labels = split.test_labels[order]
-    commonest = int(np.bincount(labels).argmax())
-    tried = verdict_of(predicted[order], labels, label_space=split.label_space, commonest=commonest, flip=0.0)
-    if tried.usefulness is not Usefulness.USEFUL:
-        return []
-    hits = ", ".join(f"{one.found} of {one.rows} {one.label!r}" for one in tried.classes)
-    return [
-        "clusters mix the classes, and members report each other's labels; add --set mechanism.kind=uniform_rr --engine"
-        f" population: trained on held-out rows alone, at the same epsilon, it finds {hits}"
-    ]
+
+def scores(model: Any, features: npt.NDArray[np.float64], case: int = 1) -> npt.NDArray[np.float64]:
+    """Returns the score of the class ``case`` of two, for each row. It is a risk if the model is a ``RiskModel``."""
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        if hasattr(model, "predict_proba"):
+            found = model.predict_proba(features)  # one column if all reports had the same label
+            return np.asarray(np.nan_to_num(found[:, case if found.shape[1] == 2 else 0]))
+        return np.asarray(model.decision_function(features) * (2 * case - 1))
 
 
 def _predicted(model: Any, features: npt.NDArray[np.float64]) -> npt.NDArray[np.integer[Any]]:

@@ -38,6 +38,7 @@ class Kind:
         settings: Keys of the section ``[mechanism]`` that ``create`` takes.
         method: How the guarantee is calculated. It is saved with a run, and ``verify`` compares it.
         explanation: Plain words about the mechanism, for the report page.
+        fits: The trust under which it is the best choice, as a condition; empty if it is never advised.
         by_peers: Whether peers can run it. Otherwise it needs the population engine.
         order: Position in a comparison. Mechanisms without a trusted party come first.
     """
@@ -52,6 +53,7 @@ class Kind:
     settings: tuple[str, ...] = ()
     method: str = "bound: pure differential privacy"
     explanation: str = ""
+    fits: str = ""
     by_peers: bool = False
     order: int = 65
 

@@ -341,6 +341,7 @@ KIND = Kind(
     explanation="Each participant adds random noise to its own label. Participants with similar features add up these"
     " values in such a way that only the sum becomes known: about how many of them have each label. The learner trains"
     " a model on these numbers.",
+    fits="at most 5 % of the peers help the learner, none falsifies sums, and real peers take part",
     by_peers=True,
     order=20,
 )

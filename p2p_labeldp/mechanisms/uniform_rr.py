@@ -122,5 +122,6 @@ KIND = Kind(
     method="exact: randomized response",
     explanation="Each participant's label is replaced, with some probability, by a random one. The learner trains a"
     " model on the result.",
+    fits="epsilon must hold against everyone",
     order=40,
 )

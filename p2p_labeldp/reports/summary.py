@@ -80,6 +80,23 @@ def usefulness(result: Result) -> str:
     return "No model was trained: there were no reports."
 
 
+def risk_lines(result: Result) -> list[tuple[str, str]]:
+    """Returns the name and value of each figure of a model for two classes; nothing for another model."""
+    if result.verdict is None or (risk := result.verdict.risk) is None:
+        return []
+    case, other = sorted(result.verdict.classes, key=lambda one: one.label != risk.case)
+    lines = [("AUC", str(risk.auc))]
+    if risk.observed_to_expected is not None:
+        lines.append(("observed / expected", str(risk.observed_to_expected)))
+        lines.append(
+            ("calibration slope", "the held-out rows do not show it" if risk.slope is None else str(risk.slope))
+        )
+    else:
+        lines.append(("calibration", "none: with this mechanism, scores are no risks"))
+    flagged = f"{case.found} of {case.rows} {case.label!r}, {other.rows - other.found} of {other.rows} {other.label!r}"
+    return [*lines, (f"flagged above {100 * risk.threshold:g} %", flagged)]
+
+
 def privacy(result: Result) -> list[str]:
     """States epsilon against the learner and the local epsilon, in one sentence each.
 

@@ -6,7 +6,7 @@
 - ``central_mechanisms``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
 - ``site_views``: guarantees of a study among sites
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
-- ``verdict``: whether the trained model is useful
+- ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes
 - ``ordered_views``: guarantees against stronger and stronger adversaries, in comparable numbers
 - ``adversary_names``: how these adversaries are called in print
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals

@@ -102,6 +102,7 @@ def ledger_entry(
 ) -> MaskedSums | PureRelease | None:
     """Returns an accountant's entry for a release with these guarantees; None if it has no privacy."""
     if isinstance(mechanism, MaskedFeatureSums):
+        features *= 2 if mechanism.num_classes == 2 else 1  # a risk model sums up to two terms for each feature
         norm, numbers = math.sqrt(squared_sensitivity(mechanism.num_classes)) / 2, mechanism.numbers(features)
         return MaskedSums.of(mechanism.group, share_variance=mechanism.share_variance, norm=norm, numbers=numbers)
     epsilons = {view.view: view.epsilon for view in views}

@@ -17,8 +17,9 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 import msgspec
 import numpy as np
@@ -173,6 +174,8 @@ class Noisy:
         names: Names of the features, if they have any.
         counts: Noisy number of members of each class in each cluster, shape (C, K); None unless the mechanism is
             ``masked_counts``.
+        flips: Flip probability of each cluster; None unless members reported each other's labels.
+        feature_sums: The ``LabelSums`` of ``masked_feature_sums``, if they are for a risk model.
     """
 
     peers: Sequence[int | str]
@@ -182,6 +185,8 @@ class Noisy:
     targets: npt.NDArray[np.float64] | None = None
     names: tuple[str, ...] | None = None
     counts: npt.NDArray[np.int64] | None = None
+    flips: Mapping[int, float] | None = None
+    feature_sums: Any = None
 
     def reports(self) -> list[ReportedLabel]:
         """Returns the sender, cluster and label of each report."""

@@ -14,7 +14,7 @@ from __future__ import annotations
 import io
 import zipfile
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, fields
 from pathlib import Path
 from typing import Any
 
@@ -24,11 +24,13 @@ import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.learning.calibration import Calibration, score_of_shares
+from p2p_labeldp.learning.terms import Terms
 from p2p_labeldp.results.result import Noisy
 
 COLUMNS, MODEL = "columns.json", "model.npz"
-VERSION = 1
-"""Format version of the arrays in ``model.npz``. A change of their meaning needs a new one."""
+VERSION = 2
+"""Format version of both files. A change of their meaning needs a new one. Version 1 has no terms or calibration."""
 MAX_BYTES = 4 << 30
 """Maximum size of the unpacked arrays. A random forest of half a million rows needs a tenth of it."""
 _BLOCK = 10_000  # rows that are scored at once
@@ -44,25 +46,53 @@ class SavedModel:
     Args:
         reading: How new rows are read.
         arrays: ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
-            reported; and the fitted parameters.
+            reported; and the fitted parameters. A risk model has ``risk_*``, and can have ``term_*``.
     """
 
     reading: TableReading
     arrays: Mapping[str, Array]
 
-    def scores(self, features: Floats) -> Floats:
-        """Returns the score of each class, shape (m, K). Rows sum to 1, and the highest score is the prediction.
+    @property
+    def calibration(self) -> Calibration | None:
+        """How scores become risks, and the threshold; None if the scores are no risks."""
+        if "risk_slope" not in self.arrays:
+            return None
+        return Calibration(**{one.name: self.arrays[f"risk_{one.name}"].item() for one in fields(Calibration)})
 
-        A score is not a probability of the true class, because the model was fitted to flipped labels of other members.
+    @property
+    def rule(self) -> str:
+        """Says how the predicted class is chosen, and what the scores are."""
+        if (found := self.calibration) is None:
+            return "the class with the highest score is predicted; scores are no probabilities"
+        percent = f"{100 * float(f'{found.threshold:.2g}'):g} %"
+        return f"{self.reading.classes[found.case]!r} is predicted above a risk of {percent}; scores are risks"
+
+    def predicted(self, scores: Floats) -> Array:
+        """Returns the index of each row's predicted class: by the threshold, otherwise that with the highest score."""
+        calibration = self.calibration
+        return scores.argmax(axis=1) if calibration is None else calibration.predicted(scores)
+
+    def scores(self, features: Floats) -> Floats:
+        """Returns the score of each class, shape (m, K). Rows sum to 1.
+
+        With a ``calibration``, a score estimates the probability of the true class. Otherwise it does not, because the
+        model was fitted to noisy labels.
 
         Args:
             features: Rows to score, shape (m, d), as ``TableReading.apply`` gives them.
         """
         scores = np.zeros((len(features), len(self.reading.classes)))
-        score = _KINDS[str(self.arrays["kind"])]
+        arrays, calibration, kind = self.arrays, self.calibration, str(self.arrays["kind"])
         for start in range(0, len(features), _BLOCK):
-            rows = (features[start : start + _BLOCK] - self.arrays["mean"]) / self.arrays["scale"]
-            scores[start : start + _BLOCK, self.arrays["present"]] = score(rows, self.arrays)
+            block = slice(start, start + _BLOCK)
+            rows = (features[block] - arrays["mean"]) / arrays["scale"]
+            if "term_knots" in arrays:
+                rows = Terms(*(arrays[f"term_{one.name}"] for one in fields(Terms)))(rows)
+            scores[block, arrays["present"]] = _KINDS[kind](rows, arrays)
+            if calibration is not None and kind == "linear" and len(arrays["present"]) == 2:
+                scores[block] = calibration.probabilities(rows @ arrays["weights"][1] + arrays["intercept"][1])
+            elif calibration is not None:
+                scores[block] = calibration.probabilities(score_of_shares(scores[block, 1]))
         return scores
 
 
@@ -70,20 +100,21 @@ def files(model: Any, noisy: Noisy, reading: TableReading) -> dict[str, str | by
     """Returns the content of ``columns.json`` and ``model.npz``, by file name.
 
     Args:
-        model: A pipeline that ``erm`` fitted.
+        model: A pipeline that ``erm`` or ``risk_model`` fitted.
         noisy: The reports that it was fitted to.
         reading: How the table was read.
     """
     scaler, fitted = (step for _, step in model.steps)
+    arrays = {"version": VERSION, "present": fitted.classes_, **_parameters(fitted, noisy, scaler)}
+    if hasattr(scaler, "mean_"):
+        arrays |= {"mean": scaler.mean_, "scale": scaler.scale_}
+    else:
+        arrays |= {"mean": np.zeros(scaler.n_features_in_), "scale": np.ones(scaler.n_features_in_)}
+        arrays |= {f"term_{name}": value for name, value in asdict(scaler.func).items()}
+    if hasattr(model, "calibration_"):
+        arrays |= {f"risk_{name}": value for name, value in asdict(model.calibration_).items()}
     packed = io.BytesIO()
-    np.savez_compressed(
-        packed,
-        version=np.array(VERSION),
-        mean=scaler.mean_,
-        scale=scaler.scale_,
-        present=fitted.classes_,
-        **_parameters(fitted, noisy, scaler),
-    )
+    np.savez_compressed(packed, **arrays)
     return {COLUMNS: msgspec.json.format(msgspec.json.encode(reading)).decode() + "\n", MODEL: packed.getvalue()}
 
 
@@ -108,7 +139,10 @@ def load(directory: str | Path) -> SavedModel:
             arrays = {name: archive[name] for name in archive.files}
         later = max(int(arrays["version"]), reading.version) > VERSION
         fits = len(arrays["mean"]) == len(reading.features) and str(arrays["kind"]) in _KINDS
-    except (OSError, ValueError, KeyError, EOFError, TypeError, zipfile.BadZipFile) as exc:
+        model = SavedModel(reading=reading, arrays=arrays)
+        if fits and not later:  # one row shows whether the arrays fit each other
+            model.predicted(model.scores(np.zeros((1, len(reading.features)))))
+    except (OSError, ValueError, LookupError, EOFError, TypeError, zipfile.BadZipFile) as exc:
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise ConfigurationError(f"the model in {str(directory)!r} cannot be read: {reason}", field="DIR") from exc
     if later:
@@ -117,7 +151,7 @@ def load(directory: str | Path) -> SavedModel:
         )
     if not fits:
         raise ConfigurationError(f"{COLUMNS} and {MODEL} in {str(directory)!r} belong to different runs", field="DIR")
-    return SavedModel(reading=reading, arrays=arrays)
+    return model
 
 
 def _parameters(fitted: Any, noisy: Noisy, scaler: Any) -> dict[str, Any]:

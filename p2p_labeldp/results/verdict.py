@@ -1,13 +1,14 @@
-"""Judges whether a private model is of any use, compared with always predicting the most frequent class.
+"""Judges whether a private model is of any use.
 
-Only the held-out rows are counted, whose labels are not protected. The most frequent class is estimated from the noisy
-reports, so it costs no privacy.
+The model of a user's table with two classes is judged by its AUC. Any other is compared with always predicting the most
+frequent class. Only the held-out rows are counted, whose labels are not protected. The most frequent class is estimated
+from the noisy reports, so it costs no privacy.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import Any
 
@@ -16,13 +17,16 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.results.risk_figures import NORMAL, RiskFigures, share_interval
 
 Labels = npt.NDArray[np.integer[Any]]
 
-NORMAL = 1.96  # standard errors of a 95 % confidence interval
 SMALL_SKILL = 0.2
 """Skill below which a model is hardly useful. Skill is balanced accuracy, scaled from 0 (guessing) to 1 (perfect)."""
 FEW_ROWS = 5  # held-out rows, below which the hits of a rare class are mostly chance
+_USEFUL_AUC, _USEFUL_LOW = 0.7, 0.6  # a useful AUC and its lower limit: conventions, no measure of clinical benefit
+_CHANCE = 3.72  # standard errors above 1/2 that the AUC of shuffled labels exceeds in one of 10,000 tables
 
 
 class Usefulness(Enum):
@@ -44,7 +48,7 @@ class ClassHits(msgspec.Struct, frozen=True, kw_only=True):
     """Number of held-out rows of this class that the model predicts correctly."""
 
 
-class Verdict(msgspec.Struct, frozen=True, kw_only=True):
+class Verdict(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Assessment of how useful a private model is, from its predictions for the held-out rows."""
 
     usefulness: Usefulness
@@ -59,9 +63,19 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True):
     """95 % confidence interval of the accuracy."""
     advice: list[str]
     """Suggestions for getting a better model; empty if the model is useful."""
+    risk: RiskFigures | None = None
+    """Ranking and calibration; only for a user's table with two classes, if the held-out rows have both."""
 
 
-def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, commonest: int, flip: float) -> Verdict:
+def verdict_of(
+    predicted: Labels,
+    labels: Labels,
+    *,
+    label_space: LabelSpace,
+    commonest: int,
+    flip: float,
+    risk: RiskFigures | None = None,
+) -> Verdict:
     """Judges the predictions for held-out rows.
 
     A model is of use only if its mean recall over the classes is significantly above that of guessing. Accuracy alone
@@ -73,6 +87,7 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
         label_space: The classes.
         commonest: Index of the most frequent class.
         flip: Largest flip probability of a cluster.
+        risk: How well the model ranks these rows. If it is given, it decides instead of the recall.
     """
     names = label_space.classes
     rows = np.bincount(labels, minlength=len(names))
@@ -89,8 +104,10 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
     compared = f"{hits} of {total} held-out rows are right; {other} gets {baseline}"
     if missed := [repr(names[i]) for i in np.flatnonzero((rows > 0) & (correct == 0))]:
         compared += f"; the model finds no row of {', '.join(missed)}"
-    if skill <= margin:
+    if skill <= margin if risk is None else risk.auc.low <= 0.5:
         usefulness, reason = Usefulness.NONE, f"no better than {other}, as far as {total} held-out rows show"
+    elif risk is not None:
+        usefulness, reason = _by_ranking(risk, names, rows)
     elif skill < SMALL_SKILL or hits < baseline:
         usefulness, reason = Usefulness.HARDLY, compared
     else:
@@ -103,9 +120,22 @@ def verdict_of(predicted: Labels, labels: Labels, *, label_space: LabelSpace, co
             for name, all_, right in zip(names, rows, correct, strict=True)
         ],
         commonest=names[commonest],
-        interval=_interval(hits, total),
+        interval=share_interval(hits, total),
         advice=[] if usefulness is Usefulness.USEFUL else _advice(rows, flip, len(names)),
+        risk=risk,
     )
+
+
+def _by_ranking(risk: RiskFigures, names: Sequence[str], rows: npt.NDArray[np.int64]) -> tuple[Usefulness, str]:
+    """Rates a model whose AUC is significantly above 1/2, and gives the reason."""
+    auc, other = risk.auc, names[1 - names.index(risk.case)]
+    reason = f"a row with {risk.case!r} ranks above a row with {other!r} in {100 * auc.value:.0f} of 100 pairs"
+    if auc.value < _USEFUL_AUC:
+        return Usefulness.HARDLY, reason
+    error = math.sqrt((rows.sum() + 1) / (12 * rows.prod()))  # of the AUC of shuffled labels
+    if auc.low <= _USEFUL_LOW or auc.value < 0.5 + _CHANCE * error:
+        return Usefulness.HARDLY, f"{reason}, but the held-out rows are too few to be sure"
+    return Usefulness.USEFUL, reason
 
 
 def _rare(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
@@ -122,24 +152,23 @@ def _judged(rows: npt.NDArray[np.int64]) -> npt.NDArray[np.bool_]:
     return enough if enough.sum() > 1 else rows > 0
 
 
-def _interval(hits: int, rows: int) -> tuple[float, float]:
-    """Returns Wilson's 95 % confidence interval for the share ``hits / rows``."""
-    share, square = hits / rows, NORMAL**2
-    middle = (share + square / (2 * rows)) / (1 + square / rows)
-    width = NORMAL * math.sqrt(share * (1 - share) / rows + square / (4 * rows * rows)) / (1 + square / rows)
-    return max(0.0, middle - width), min(1.0, middle + width)
-
-
 def _advice(rows: npt.NDArray[np.int64], flip: float, num_classes: int) -> list[str]:
     advice = []
     if flip > 0.3 * (num_classes - 1) / num_classes:
         advice.append(f"up to {100 * flip:.0f} % of the labels are replaced: larger clusters or a larger epsilon help")
     if _rare(rows).any() and num_classes > 2:
         advice.append("one class is rare, and each class adds noise to all labels: merge it with another class")
-    elif _rare(rows).any():
-        advice.append("one class is rare: more rows that have it help, or a table with as many rows of each class")
-    advice.append("the command compare shows whether another mechanism does better at the same epsilon")
-    return advice
+    compare = "the command compare shows whether another mechanism does better at the same epsilon"
+    return [*advice, *mechanisms_by_trust(), compare]
+
+
+def mechanisms_by_trust() -> list[str]:
+    """Says which mechanism fits which trust. This depends on no label."""
+    return [
+        f"if {kind.fits}: --mechanism {kind.key}{'' if kind.by_peers else ' --engine population'}"
+        for kind in kinds.table().values()
+        if kind.fits
+    ]
 
 
 def commonest_class(labels: Labels, clusters: Labels, flips: Mapping[int, float], num_classes: int) -> int:

@@ -190,7 +190,7 @@ def test_a_comparison_leaves_out_feature_sums_that_cannot_run(monkeypatch):
     monkeypatch.setattr("p2p_labeldp.mechanisms.masked_feature_sums.MAX_NUMBERS", 2)
     found = compare(X=X, y=Y, trials=2, seed=0, mechanism=ClusterRR.calibrated(num_classes=2, epsilon=1, floor=0.1))
     assert "masked_feature_sums" not in [row.key for row in found.rows]
-    assert found.left_out[0].startswith("masked feature sums: features: 3 given")
+    assert found.left_out[0].startswith("masked feature sums: features: 6 given")  # two terms for each
     assert (found.rows[-3].key, found.rows[-3].trusted) == ("own", "a curator")
 
 

@@ -60,7 +60,7 @@ def test_damaged_later_and_mixed_files_are_named(tmp_path):
     model.write_bytes(whole[1][:-200])
     assert "cannot be read" in refused(tmp_path)
     model.write_bytes(whole[1])
-    columns.write_text(json.dumps(json.loads(whole[0]) | {"version": 2}))
+    columns.write_text(json.dumps(json.loads(whole[0]) | {"version": saved_model.VERSION + 1}))
     assert "later version" in refused(tmp_path)
     reading = json.loads(whole[0])
     columns.write_text(json.dumps(reading | {"columns": reading["columns"][:3]}))

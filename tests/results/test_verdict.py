@@ -2,9 +2,12 @@
 
 import numpy as np
 import pytest
+from scipy.special import expit
 from sklearn.linear_model import LogisticRegression
+from sklearn.metrics import roc_auc_score
 
 from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.results.risk_figures import figures_of
 from p2p_labeldp.results.verdict import Usefulness, commonest_class, verdict_of
 
 FLIP = 0.03
@@ -37,7 +40,7 @@ def test_a_model_that_never_predicts_a_rare_class_is_of_no_use(share):
     verdict = judged(share, 0.3)
     assert verdict.usefulness is Usefulness.NONE
     assert verdict.interval[0] > 0.93
-    assert any("rare" in advice for advice in verdict.advice)
+    assert verdict.advice == judged(0.5, 0).advice  # it must not suggest choosing rows by their label
 
 
 @pytest.mark.parametrize("share", [0.05, 0.2, 0.5])
@@ -65,3 +68,47 @@ def test_one_row_of_a_third_class_does_not_decide_the_verdict():
     verdict = verdict_of(predicted, labels, label_space=LabelSpace(classes=("a", "b", "c")), commonest=0, flip=FLIP)
     assert verdict.usefulness is Usefulness.USEFUL
     assert verdict.sentence.endswith("finds no row of 'c'")
+
+
+def ranked(risks, cases):
+    """Judges risks with the threshold 0.1."""
+    risk = figures_of(risks, cases, case="yes", threshold=0.1, calibrated=True)
+    space = LabelSpace(classes=("no", "yes"))
+    return verdict_of((risks > 0.1).astype(int), cases.astype(int), label_space=space, commonest=0, flip=0, risk=risk)
+
+
+@pytest.mark.parametrize(
+    ("cases", "auc", "usefulness"),
+    [
+        (46, 0.78, "useful"),
+        (12, 0.76, "hardly useful"),
+        (3, 1.0, "hardly useful"),
+        (300, 0.65, "hardly useful"),
+        (46, 0.55, "of no use"),
+        (46, 0.2, "of no use"),
+        (1, 0.9, "of no use"),
+    ],
+)
+def test_two_classes_are_rated_by_the_auc_and_the_number_of_cases(cases, auc, usefulness):
+    """No row is above the threshold, so recall would call every model of no use."""
+    risks = np.append(np.linspace(0.001, 0.05, 1500), np.full(cases, 0.00101 + 0.049 * auc))
+    verdict = ranked(risks, np.arange(len(risks)) >= 1500)
+    assert verdict.risk.auc.value == auc
+    assert verdict.usefulness.value == usefulness
+
+
+def test_the_intervals_of_true_risks_cover_the_truth():
+    """Each interval should cover in 95 of 100 tables; fewer than 87 would have a probability below 1 in 1,000."""
+    rng = np.random.default_rng(0)
+    risks = expit(-3 + 1.2 * rng.normal(size=800))
+    auc = roc_auc_score(np.repeat([1, 0], 800), np.tile(risks, 2), sample_weight=np.append(risks, 1 - risks))
+    found = [ranked(risks, rng.random(800) < risks).risk for _ in range(100)]
+    for name, truth in {"auc": auc, "observed_to_expected": 1, "slope": 1}.items():
+        assert sum(getattr(one, name).low <= truth <= getattr(one, name).high for one in found) >= 87, name
+    assert np.mean([one.auc.high - one.auc.low for one in found]) < 0.15
+
+
+def test_risks_that_are_too_extreme_have_a_slope_below_one():
+    rng = np.random.default_rng(0)
+    odds = -2 + rng.normal(size=5000)
+    assert ranked(expit(2 * odds), rng.random(5000) < expit(odds)).risk.slope.value == pytest.approx(0.5, abs=0.05)

@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 
-from p2p_labeldp.auditing.lower_bound import clopper_pearson_high, clopper_pearson_low
 from p2p_labeldp.reports.html import markup, svg_charts
 from p2p_labeldp.reports.html.svg_charts import Row, Series
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.results import privacy_curves
 from p2p_labeldp.results.privacy_curves import Profile
+from p2p_labeldp.results.risk_figures import RiskFigures, share_interval
 from p2p_labeldp.results.saved_run import RESAMPLING, Phase, SavedRun
 
 CONFIDENCE = 0.95
@@ -152,6 +152,25 @@ def accuracies(lines: Sequence[Row]) -> str:
     )
 
 
+def calibration(risk: RiskFigures, *, key: str) -> str:
+    """Plots the observed share of cases against the predicted risk, in percent."""
+    points = [(100 * group.risk, 100 * group.cases / group.rows) for group in risk.groups]
+    bars = [(100 * one.risk, *(100 * end for end in share_interval(one.cases, one.rows))) for one in risk.groups]
+    most = svg_charts.ROOM * points[-1][0]
+    series = [
+        Series(name="held-out rows", style="learner", points=points, line=False, bars=bars),
+        Series(name="observed = predicted", style="other", points=[(0, 0), (most, most)]),
+    ]
+    return markup.figure(
+        svg_charts.curves(series, x_label="predicted risk, %", y_label="observed share, %"),
+        key=f"{key}-calibration",
+        title="Observed against predicted risk",
+        said="; ".join(f"predicted {x:.2g} %, observed {y:.1f} %" for x, y in points),
+        caption=f"Calibration: the share of {risk.case!r} in groups of about {risk.groups[0].rows:,} rows with similar"
+        f" risks. Lines are {CONFIDENCE:.0%} confidence intervals. Good risks are near the dotted line.",
+    )
+
+
 def dot(name: str, share: float, rows: int | None) -> Row:
     """Returns a chart entry for a proportion, with a confidence interval if the sample size ``rows`` is known."""
     if not rows:
@@ -161,9 +180,8 @@ def dot(name: str, share: float, rows: int | None) -> Row:
 
 
 def interval(share: float, rows: int) -> tuple[float, float]:
-    """Returns the exact (Clopper-Pearson) confidence interval of a proportion among ``rows`` independent samples."""
-    right, alpha = round(share * rows), (1 - CONFIDENCE) / 2
-    return float(clopper_pearson_low(right, rows, alpha)), float(clopper_pearson_high(right, rows, alpha))
+    """Returns the confidence interval of a proportion among ``rows`` independent samples, as the verdict has it."""
+    return share_interval(round(share * rows), rows)
 
 
 def _visible(curve: Iterable[tuple[float, float]]) -> list[tuple[float, float]]:

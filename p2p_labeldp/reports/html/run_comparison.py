@@ -25,8 +25,10 @@ def comparison(runs: Sequence[SavedRun]) -> str:
             stated += f" ({run.result.claim})" if run.result.claim else ""
             guarantees.setdefault(one.adversary, ["-"] * len(runs))[column] = stated
     sizes = [[cluster.size for cluster in run.result.clusters] for run in runs]
+    aucs = [dict(summary.risk_lines(run.result)).get("AUC", "-") for run in runs]
     rows = [
         ("Model", *("-" if run.result.verdict is None else run.result.verdict.usefulness.value for run in runs)),
+        *([("AUC", *aucs)] if set(aucs) != {"-"} else []),
         ("Accuracy", *(_shown(run.result.accuracy) for run in runs)),
         ("Known seed (not private)", *("yes" if run.result.study else "no" for run in runs)),
         *((f"ε, {adversary}", *stated) for adversary, stated in guarantees.items()),

@@ -14,6 +14,7 @@ from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results import privacy_curves
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.saved_run import SavedRun
+from p2p_labeldp.results.verdict import mechanisms_by_trust
 
 NBSP = "\N{NO-BREAK SPACE}"
 MOST_ROWS = 60
@@ -73,6 +74,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         ],
         not_protected=NOT_PROTECTED,
         outcomes=OUTCOMES,
+        by_trust=mechanisms_by_trust(),
         most_rows=MOST_ROWS,
         flips=flips,
         figures=figures,

@@ -27,12 +27,14 @@ class Series:
         style: Class in the style sheet: ``learner``, ``local``, ``other`` or ``measured``.
         points: Pairs (x, y). Infinite values are left out, and on a logarithmic axis also those up to 0.
         line: Whether to join the points. Otherwise each has a mark.
+        bars: Vertical intervals (x, low, high).
     """
 
     name: str
     style: str
     points: Sequence[tuple[float, float]]
     line: bool = True
+    bars: Sequence[Sequence[float]] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,6 +102,7 @@ def curves(
     drawn = [(curve, [(x, y) for x, y in curve.points if seen(x, y)]) for curve in series]
     xs = [x for _, points in drawn for x, _ in points] or [1.0]
     ys = [y for _, points in drawn for _, y in points] or [1.0]
+    ys += [high for curve in series for _, _, high in curve.bars]
     x_axis = _Axis(min(xs) if x_log else 0.0, max(xs), LEFT, WIDTH - RIGHT, x_log)
     y_axis = _Axis(min(ys) if y_log else 0.0, max(ys) if y_log else ROOM * max(ys), HEIGHT - BOTTOM, TOP, y_log)
     parts = [*_grid_lines(y_axis)]
@@ -111,6 +114,7 @@ def curves(
     legend_x = float(LEFT)
     for curve, points in drawn:
         placed = [(x_axis.place(x), y_axis.place(y)) for x, y in points]
+        parts += [_line(curve.style, [(x_axis.place(x), y_axis.place(y)) for y in ends]) for x, *ends in curve.bars]
         parts.append(_line(curve.style, placed) if curve.line else "".join(_mark(curve.style, x, y) for x, y in placed))
         sample = [(legend_x, 14.0), (legend_x + 22, 14.0)]
         parts.append(_line(curve.style, sample) if curve.line else _mark(curve.style, legend_x + 11, 14.0))

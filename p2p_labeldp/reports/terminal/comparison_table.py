@@ -13,6 +13,7 @@ from p2p_labeldp.reports.rounding import places_up
 from p2p_labeldp.reports.terminal.answers import small
 
 CENTRAL = "inf: a trusted party sees the true labels"
+_BY_AUC = "compare by the AUC: a model that flags rows of a rare class pays for them with accuracy"
 
 
 def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
@@ -29,7 +30,7 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         f" model: {record['model'].replace('_', ' ')}"
     )
     rows = [{**row, "name": row["name"] + " (claimed)" * (row["key"] == OWN)} for row in record["rows"]]
-    numbers = [
+    numbers: list[tuple[str, ...]] = [
         ("mechanism", "accuracy", f"{record['confidence']:.0%} interval", "epsilon", "at delta", "local epsilon")
     ]
     numbers += [
@@ -43,6 +44,10 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         )
         for row in rows
     ]
+    ranked = rows[0].get("auc") is not None
+    if ranked:
+        aucs = ["AUC", *(f"{row['auc']:.3f}" for row in rows)]
+        numbers = [(name, auc, *more) for (name, *more), auc in zip(numbers, aucs, strict=True)]
     trusts = [("mechanism", "who sees true labels", "what it releases")]
     trusts += [(row["name"], row["trusted"], row["releases"]) for row in rows]
     sentences = [f"{row['name']}: {row['guarantee']}" for row in rows]
@@ -52,7 +57,7 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         Text(record["warning"], style="bold red"),
         Text(),
         _aligned(numbers, left=1),
-        Text(CENTRAL),
+        Text(f"{CENTRAL}\n{_BY_AUC}" if ranked else CENTRAL),
         Text(),
         _aligned(trusts, left=3),
         Text(),

@@ -31,7 +31,7 @@ def show(result: Result, *, title: str, file: IO[str]) -> None:
 
 def render(result: Result, *, title: str) -> RenderableType:
     """Formats a run's result for the terminal: the verdict, accuracy, guarantees, clusters, and the round's size."""
-    blocks = (_accuracy(result), _guarantees(result), _clusters(result.clusters), _round(result, title))
+    blocks = (_risks(result), _accuracy(result), _guarantees(result), _clusters(result.clusters), _round(result, title))
     return Group(*_verdict(result), *(Text("\n".join(["", *lines])) for lines in blocks if lines))
 
 
@@ -47,6 +47,11 @@ def _verdict(result: Result) -> list[Text]:
         *(Text(doubt, style="bold red") for doubt, applies in doubts.items() if applies),
         *map(Text, summary.privacy(result)),
     ]
+
+
+def _risks(result: Result) -> list[str]:
+    lines = summary.risk_lines(result)
+    return _aligned(lines, "<<") if lines else []
 
 
 def _accuracy(result: Result) -> list[str]:

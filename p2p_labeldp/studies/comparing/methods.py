@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 
 import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
 from p2p_labeldp.data.datasets import Split
@@ -71,7 +72,12 @@ def trainers_epsilon(chosen: DPSGD, delta: float) -> float:
 
 
 def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
-    """Trains with DP-SGD and returns the accuracy on the held-out rows.
+    """Trains with DP-SGD and returns the accuracy on the held-out rows."""
+    return float(np.mean(logits(chosen, split, rng).argmax(axis=1) == split.test_labels))
+
+
+def logits(chosen: DPSGD, split: Split, rng: np.random.Generator) -> npt.NDArray[np.float64]:
+    """Trains with DP-SGD and returns the logit of each class for the held-out rows, shape (m, K).
 
     The features are standardised with the mean and standard deviation of the held-out rows. With those of the training
     rows, one row would change all others, and clipping would not bound its effect.
@@ -81,4 +87,4 @@ def measured(chosen: DPSGD, split: Split, rng: np.random.Generator) -> float:
     weights = chosen.fit(
         (split.train_features - mean) / deviation, split.train_labels, num_classes=len(split.label_space), rng=rng
     )
-    return float(np.mean(dp_sgd.predict(weights, (split.test_features - mean) / deviation) == split.test_labels))
+    return np.asarray(dp_sgd.with_ones((split.test_features - mean) / deviation) @ weights.T)

@@ -38,6 +38,7 @@ class Compared:
         trusted: Party that sees the true labels.
         releases: Output of the mechanism.
         guarantee: The guarantee as a sentence.
+        auc: Mean AUC on held-out rows; None unless there are two classes.
     """
 
     key: str
@@ -54,6 +55,7 @@ class Compared:
     trusted: str
     releases: str
     guarantee: str
+    auc: float | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
@@ -89,10 +91,11 @@ class Comparison(Tabular):
         return frame_of(asdict(row) for row in self.rows)
 
     def __repr__(self) -> str:
-        best = max((row for row in self.rows[:-2] if row.key != OWN), key=lambda row: row.accuracy)
+        best = max((row for row in self.rows[:-2] if row.key != OWN), key=lambda row: row.auc or row.accuracy)
+        name, value = ("accuracy", best.accuracy) if best.auc is None else ("AUC", best.auc)
         return (
             f"{len(self.rows)} mechanisms at epsilon {self.epsilon:g}, {self.trials} trials; see frame()\n"
-            f"highest accuracy with proved privacy: {best.accuracy:.3f}, {best.name}, which trusts {best.trusted}"
+            f"highest {name} with proved privacy: {value:.3f}, {best.name}, which trusts {best.trusted}"
         )
 
 

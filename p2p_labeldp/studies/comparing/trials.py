@@ -16,7 +16,7 @@ import numpy as np
 from p2p_labeldp import experiment, randomness
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.config import Config
-from p2p_labeldp.data.datasets.split import require_held_out
+from p2p_labeldp.data.datasets.split import Split, majority, require_held_out
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.errors import ConfigurationError
@@ -26,8 +26,8 @@ from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.randomness import Stream
 from p2p_labeldp.reports import explanations
-from p2p_labeldp.results import central_mechanisms, round_guarantees
-from p2p_labeldp.results.result import ClusterResult, Noisy
+from p2p_labeldp.results import central_mechanisms, risk_figures, round_guarantees
+from p2p_labeldp.results.result import ClusterResult
 from p2p_labeldp.studies.comparing import methods
 from p2p_labeldp.studies.comparing.confidence_interval import interval
 from p2p_labeldp.studies.comparing.row import Compared, Comparison
@@ -39,19 +39,21 @@ _TRAINER = 1
 
 @dataclass(slots=True)
 class _Tally:
-    """Accuracies of one mechanism's trials, and the largest epsilons and delta among them; or why it could not run."""
+    """Results of one mechanism's trials, and the largest epsilons and delta among them; or why it could not run."""
 
     accuracies: list[float] = field(default_factory=list)
+    aucs: list[float] = field(default_factory=list)
     epsilon: float = 0.0
     delta: float = 0.0
     local_epsilon: float = 0.0
     refusal: str = ""
 
-    def add(self, accuracy: float, epsilon: float, delta: float, local_epsilon: float) -> None:
-        self.extend(_Tally([accuracy], epsilon, delta, local_epsilon))
+    def add(self, accuracy: float, auc: float | None, epsilon: float, delta: float, local_epsilon: float) -> None:
+        self.extend(_Tally([accuracy], [] if auc is None else [auc], epsilon, delta, local_epsilon))
 
     def extend(self, other: _Tally) -> None:
         self.accuracies += other.accuracies
+        self.aucs += other.aucs
         self.epsilon = max(self.epsilon, other.epsilon)
         self.delta = max(self.delta, other.delta)
         self.local_epsilon = max(self.local_epsilon, other.local_epsilon)
@@ -123,8 +125,8 @@ def compare(
     delta = methods.central_delta(tallies[kinds.RESAMPLING].delta, trained_on)
     trainer = methods.trainer(epsilon=epsilon, delta=delta)
     spent = methods.trainers_epsilon(trainer, delta)
-    for accuracy in tasks.results(partial(_trained, data, trainer), range(trials), dask=dask, ordered=True):
-        tallies[methods.DP_SGD.key].add(accuracy, spent, delta, math.inf)
+    for accuracy, auc in tasks.results(partial(_trained, data, trainer), range(trials), dask=dask, ordered=True):
+        tallies[methods.DP_SGD.key].add(accuracy, auc, spent, delta, math.inf)
     rows = sorted([*compared, methods.DP_SGD, methods.MAJORITY], key=lambda one: one.order)
     return Comparison(
         rows=tuple(_row(one, tallies[one.key], held_out, trained_on) for one in rows if not tallies[one.key].refusal),
@@ -170,7 +172,7 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
     tallies: dict[str, _Tally] = defaultdict(_Tally)
     result = run_round.play(trial, run_round.Silence())
     guarantees = round_guarantees.of_clusters(result.rosters, trial.config, classes)
-    tallies[kinds.RESAMPLING].add(_accuracy(trial, result.noisy), *_worst(guarantees))
+    tallies[kinds.RESAMPLING].add(*_measured(trial, training.fit(trial, result.noisy)), *_worst(guarantees))
     for kind in (one for one in compared if one.key not in (kinds.RESAMPLING, no_privacy.KIND.key)):
         try:
             mechanism = central_mechanisms.created(kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes))
@@ -182,28 +184,41 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
             tallies[kind.key].refusal = str(exc)  # feature sums have limits that the other mechanisms lack
             continue
         guarantees = central_mechanisms.guarantees(kind, mechanism, sizes)[0]
-        tallies[kind.key].add(_accuracy(released, noisy), *_worst(guarantees))
-    for kind, accuracy in zip((no_privacy.KIND, methods.MAJORITY), training.yardsticks(trial), strict=True):
-        tallies[kind.key].add(accuracy, math.inf, 0.0, math.inf)
+        tallies[kind.key].add(*_measured(trial, training.fit(released, noisy)), *_worst(guarantees))
+    tallies[no_privacy.KIND.key].add(*_measured(trial, training.non_private_model(trial)), math.inf, 0.0, math.inf)
+    baseline = majority(split.train_labels, split.test_labels, label_space=split.label_space)
+    tallies[methods.MAJORITY.key].add(baseline, 0.5 if _has_auc(split) else None, math.inf, 0.0, math.inf)
     return _Trial(tallies, sizes, len(split.train_labels), len(split.test_labels), split.label_space.classes)
 
 
-def _trained(data: _Data, trainer: DPSGD, number: int) -> float:
-    """Returns the accuracy of DP-SGD. The data are read again, since those of all trials may not fit into memory."""
+def _trained(data: _Data, trainer: DPSGD, number: int) -> tuple[float, float | None]:
+    """Returns accuracy and AUC of DP-SGD. The data are read again, as those of all trials may not fit into memory."""
     options = data.of_trial(number)
-    return methods.measured(trainer, experiment.split_of(data.config, **options), _trainer_rng(options["seed"]))
+    split = experiment.split_of(data.config, **options)
+    logits = methods.logits(trainer, split, _trainer_rng(options["seed"]))
+    auc = risk_figures.auc(logits[:, 1] - logits[:, 0], split.test_labels == 1) if _has_auc(split) else None
+    return float(np.mean(logits.argmax(axis=1) == split.test_labels)), auc
 
 
-def _accuracy(prepared: Prepared, noisy: Noisy) -> float:
-    """Returns the accuracy of a model trained on the released labels."""
-    model = training.fit(prepared, noisy)
+def _has_auc(split: Split) -> bool:
+    return len(split.label_space) == 2 and bool(np.ptp(split.test_labels))
+
+
+def _measured(prepared: Prepared, model: Any) -> tuple[float, float | None]:
+    """Returns the accuracy and the AUC of a model."""
     if model is None:
         raise ConfigurationError(
             f"{prepared.config.policy.minimum_size} given; in one trial, no cluster has so many members; choose a "
             "smaller minimum",
             field="policy.minimum_size",
         )
-    return training.measured(prepared, model)
+    split = prepared.split
+    auc = (
+        risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
+        if _has_auc(split)
+        else None
+    )
+    return training.measured(prepared, model), auc
 
 
 def _worst(guarantees: Sequence[ClusterResult]) -> tuple[float, float, float]:
@@ -231,6 +246,7 @@ def _row(method: Kind, tally: _Tally, held_out: int, trained_on: int) -> Compare
         key=method.key,
         name=method.name,
         accuracy=fmean(tally.accuracies),
+        auc=fmean(tally.aucs) if tally.aucs else None,
         low=low,
         high=high,
         accuracies=tuple(tally.accuracies),

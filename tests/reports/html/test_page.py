@@ -5,10 +5,11 @@ import re
 from html.parser import HTMLParser
 from itertools import pairwise
 
+import numpy as np
 import pytest
 from reports.runs import IDS, PRIVATE, changed, cluster, facts, kept, view
-from scipy.stats import binomtest
 
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.reports import explanations, result_warnings
@@ -18,7 +19,7 @@ from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results.result import Accuracy, ReportedLabel
 from p2p_labeldp.results.saved_run import add_up
-from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict
+from p2p_labeldp.results.verdict import ClassHits, Usefulness, Verdict, verdict_of
 
 MASKED = MaskedCounts.calibrated(num_classes=2, epsilon=1.0, tolerated_loss=0.05, colluding_share=0.05)
 VOID = {"meta", "link", "br", "img", "input"}
@@ -266,9 +267,10 @@ def test_a_missing_number_of_held_out_rows_gives_no_interval():
     assert "binomial" in rendered(kept())
 
 
-def test_the_interval_is_the_exact_binomial_one():
-    exact = binomtest(111, 114).proportion_ci(0.95, method="exact")
-    assert figures.interval(111 / 114, 114) == pytest.approx((exact.low, exact.high), abs=1e-12)
+def test_the_page_and_the_terminal_have_the_same_interval():
+    labels, space = np.arange(114) % 2, LabelSpace(classes=("a", "b"))
+    verdict = verdict_of(labels ^ (np.arange(114) < 3), labels, label_space=space, commonest=0, flip=0.0)
+    assert figures.interval(111 / 114, 114) == verdict.interval == pytest.approx((0.9254, 0.9910), abs=1e-4)
 
 
 def test_the_explained_bound_is_at_least_what_randomized_response_reaches():

@@ -92,7 +92,8 @@ def test_only_accuracies_depend_on_the_labels(tmp_path):
         csv = write(tmp_path / f"{number}.csv", given)
         chosen = config.from_mapping({"data": {"csv": csv, "label": "outcome"}, "clusters": {"count": 3}})
         record = comparing.plain(comparing.compare(chosen, seed=0, trials=2))
-        accuracies = [[row.pop(name) for name in ("accuracy", "low", "high", "accuracies")] for row in record["rows"]]
+        measured = "accuracy", "auc", "low", "high", "accuracies"
+        accuracies = [[row.pop(name) for name in measured] for row in record["rows"]]
         said.append((record, accuracies))
     assert said[0][0] == said[1][0]
     assert said[0][1] != said[1][1]

@@ -1,0 +1,66 @@
+"""Turns the scores of any model for two classes into risks, and chooses the risk above which a row is flagged.
+
+Both steps use only the mechanism's output and public features, so they cost no privacy.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+from scipy.special import expit
+
+from p2p_labeldp.learning.label_sums import Integers, LabelSums
+from p2p_labeldp.learning.terms import Floats
+
+_RARE = 0.2  # estimated share of a class below which a threshold of 1/2 would miss most of its rows
+_SPECIFICITY = 0.9  # share of the other class that is expected to stay below the threshold of a rare class
+_SLOPE_PRIOR, _LEAST_SLOPE = 4.0, 1e-3  # for a standardised score; a positive slope keeps the ranks
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Calibration:
+    """The second class has the probability expit(intercept + slope * score). The default changes nothing.
+
+    Args:
+        intercept: Log odds at a score of 0.
+        slope: Increase of the log odds with the score, above 0.
+        case: Index of the class whose probability is called the risk: the rare class, or otherwise the second.
+        threshold: Risk above which that class is predicted.
+    """
+
+    intercept: float = 0.0
+    slope: float = 1.0
+    case: int = 1
+    threshold: float = 0.5
+
+    @classmethod
+    def of(cls, scores: Floats, sums: LabelSums) -> Calibration:
+        """Fits intercept and slope to what was released about the rows with these ``scores``; sets the threshold."""
+        mean, scale = float(scores.mean()), max(float(scores.std()), 1e-6)
+        intercept, slope = sums.fit((scores[:, None] - mean) / scale, _SLOPE_PRIOR).tolist()
+        if slope < _LEAST_SLOPE:
+            intercept, slope = float(sums.fit(np.zeros((len(scores), 1)))[0]), _LEAST_SLOPE
+        intercept, slope = intercept - slope * mean / scale, slope / scale
+        probabilities = cls(intercept=intercept, slope=slope).probabilities(scores)
+        case = int(probabilities[:, 0].mean() >= _RARE)
+        risks, threshold = np.sort(probabilities[:, case]), 0.5
+        if risks.mean() < _RARE:
+            others = np.cumsum(1 - risks)  # expected number of rows of the other class up to each risk
+            # The margin keeps rows with equal features together, however their scores are rounded.
+            threshold = float(risks[np.searchsorted(others, _SPECIFICITY * others[-1])]) * (1 + 1e-9)
+        return cls(intercept=intercept, slope=slope, case=case, threshold=threshold)
+
+    def probabilities(self, scores: Floats) -> Floats:
+        """Returns the probability of both classes, shape (n, 2)."""
+        return np.asarray(expit(np.outer(self.intercept + self.slope * scores, [-1, 1])))
+
+    def predicted(self, probabilities: Floats) -> Integers:
+        """Returns the index of the predicted class of each row."""
+        return np.where(probabilities[:, self.case] > self.threshold, self.case, 1 - self.case)
+
+
+def score_of_shares(shares: Floats) -> Floats:
+    """Returns a score for the shares of the second class that a model gives. It is finite also for 0 and 1."""
+    shares = np.nan_to_num(shares, nan=0.5)  # naive Bayes gives NaN if all features are constant
+    return np.log((shares + 0.01) / (1.01 - shares))

@@ -1,0 +1,136 @@
+"""Logistic regression from noisy sums of labels, for two classes. It reads no true label.
+
+A mechanism's output gives totals t = W y + noise. The labels y are 0 or 1, the weights W are public, and the noise has
+mean 0 and a known variance N. For risks p = expit(a + X b), the totals have mean W p and covariance
+V = W diag(p (1 - p)) W' + N. ``fit`` minimises (t - W p)' V^-1 (t - W p) + |b|^2 / prior by Gauss-Newton steps.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+from scipy import sparse
+from scipy.special import expit
+
+from p2p_labeldp.learning.terms import Floats
+
+Integers = npt.NDArray[np.integer[Any]]
+
+_INTERCEPT_PRIOR = 25.0  # variance; it allows a share of cases down to about 1 in 20,000
+_SCORE_PRIOR = 2.0  # variance of the log odds among the rows that is expected before any total is seen
+_MOST_STEPS, _MOST_HALVINGS = 40, 12
+_SETTLED = 2e-3  # root mean square change of the log odds at which the steps end
+_SOFTENING = 0.3  # share of the mean variance that is added in all directions before whitening
+_CONSTANT = 0.3  # weight for the intercept, as a share of the typical norm of the other weights
+_BLOCK = 20_000  # rows whose weighted copy is in memory at once
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class LabelSums:
+    """What a mechanism released about the labels of the second class.
+
+    Args:
+        weights: W, shape (T, n). A sparse matrix marks disjoint groups of rows.
+        totals: Unbiased estimates of W y, shape (T,). A negative one stays negative: cutting it would inflate risks.
+        variance: Variance of the noise of each total, apart from that of resampling.
+        flips: Flip probability of each group, if its members report each other's labels.
+        groups: Group of each row, shape (n,), if every row has a report.
+        coefficients: The result of ``fit`` for the terms of these rows, if it is known already.
+    """
+
+    weights: Any
+    totals: Floats
+    variance: Floats | float
+    flips: Floats | None = None
+    groups: Integers | None = None
+    coefficients: Floats | None = None
+
+    @classmethod
+    def of_reports(cls, clusters: Integers, labels: Integers, flips: Floats | float) -> LabelSums:
+        """Describes resampled reports, with one flip probability for each or for all. A row that reports its own
+        label is a cluster of one."""
+        _, first, groups, sizes = np.unique(clusters, return_index=True, return_inverse=True, return_counts=True)
+        flip = np.minimum(np.broadcast_to(flips, len(labels))[first], 0.4999)  # at 1/2, the variance is infinite
+        return cls(
+            weights=_members(groups),
+            totals=(np.bincount(groups, labels) - sizes * flip) / (1 - 2 * flip),
+            variance=sizes * flip * (1 - flip) / (1 - 2 * flip) ** 2,
+            flips=flip,
+            groups=groups,
+        )
+
+    @classmethod
+    def of_counts(cls, clusters: Integers, counts: Integers, variance: float) -> LabelSums:
+        """Describes noisy counts of all classes, shape (C, 2). Not every counted member needs to have a row."""
+        present, groups, sizes = np.unique(clusters, return_inverse=True, return_counts=True)
+        share = sizes / np.maximum(counts[present].sum(axis=1), sizes)
+        return cls(weights=_members(groups), totals=share * counts[present, 1], variance=variance)
+
+    def fit(self, terms: Floats, prior: float | None = None) -> Floats:
+        """Returns the intercept and the coefficients of centred ``terms``, shape (1 + t,).
+
+        ``prior`` is the variance of the coefficients' normal prior. By default it is estimated from the totals, by
+        MacKay's rule: the squared norm of the coefficients, divided by the number that the totals determine.
+        """
+        first = prior or _SCORE_PRIOR / max(float(np.einsum("ij,ij->", terms, terms)) / len(terms), 1e-9)
+        priors = np.r_[_INTERCEPT_PRIOR, np.full(terms.shape[1], first)]
+        beta, odds = np.zeros(len(priors)), np.zeros(len(terms))
+        for turn in range(_MOST_STEPS):
+            risks = expit(odds)
+            slopes, precision = self._linearised(terms, risks)
+            misfit, weighted = self.totals - self.weights @ risks, precision @ slopes
+            covariance = np.linalg.inv(slopes.T @ weighted + np.diag(1 / priors))
+            step = covariance @ (weighted.T @ misfit - beta / priors)
+            change, loss = step[0] + terms @ step[1:], misfit @ (precision @ misfit) + beta**2 @ (1 / priors)
+            for _ in range(_MOST_HALVINGS):
+                left = self.totals - self.weights @ expit(odds + change)
+                if left @ (precision @ left) + (beta + step) ** 2 @ (1 / priors) <= loss:
+                    break
+                step, change = step / 2, change / 2
+            beta, odds = beta + step, odds + change
+            if prior is None and turn > 2:
+                priors[1:] = (beta[1:] @ beta[1:] + first) / (1 + (1 - np.diag(covariance) / priors)[1:].sum())
+            if turn > 4 and np.mean(change**2) < _SETTLED**2:
+                break
+        return beta
+
+    def _linearised(self, terms: Floats, risks: Floats) -> tuple[Floats, Any]:
+        """Returns the derivatives of the expected totals by intercept and coefficients, and the inverse of V."""
+        spread = np.maximum(risks * (1 - risks), 1e-9)
+        noise = np.broadcast_to(self.variance, len(self.totals))
+        if self.flips is not None:
+            sizes, kept = self.weights.sum(axis=1), 1 - 2 * self.flips
+            reported = self.flips + kept * (self.weights @ risks) / sizes
+            noise = noise + (sizes - 1) * reported * (1 - reported) / kept**2
+        labels = self.weights @ spread
+        if not isinstance(self.weights, np.ndarray):
+            slopes = (self.weights @ sparse.diags_array(spread)) @ terms
+            return np.column_stack([labels, slopes]), sparse.diags_array(1 / (labels + noise))
+        slopes, covariance = np.zeros((len(noise), terms.shape[1])), np.diag(noise)
+        for start in range(0, len(terms), _BLOCK):
+            rows = slice(start, start + _BLOCK)
+            weighted = self.weights[:, rows] * spread[rows]
+            slopes, covariance = slopes + weighted @ terms[rows], covariance + weighted @ self.weights[:, rows].T
+        return np.column_stack([labels, slopes]), np.linalg.inv(covariance)
+
+
+def directions(terms: Floats) -> Floats:
+    """Returns each row's weights in a sum of features: vectors of norm 1, shape (n, 1 + t), for centred ``terms``.
+
+    The noise of the sum is the same in all directions, and would drown those in which the terms vary little. So the
+    terms are partly whitened. The first entry is for the intercept. The norm only weights a row: the model stays linear
+    in the terms.
+    """
+    values, vectors = np.linalg.eigh(terms.T @ terms / len(terms))
+    softened = values + _SOFTENING * values.mean() + 1e-12
+    constant = _CONSTANT * np.sqrt(max((values / softened).sum(), 1e-12))
+    rows = np.column_stack([np.full(len(terms), constant), terms @ (vectors / np.sqrt(softened) @ vectors.T)])
+    rows /= np.linalg.norm(rows, axis=1, keepdims=True)
+    return rows
+
+
+def _members(groups: Integers) -> Any:
+    return sparse.csr_array((np.ones(len(groups)), (groups, np.arange(len(groups)))))

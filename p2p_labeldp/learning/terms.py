@@ -1,0 +1,70 @@
+"""Terms of a linear model, so that skewed and U-shaped measurements help. They depend on public features only.
+
+A measurement gives two terms. The first, u, is the mean of its normal score and of its z-score cut at 4, so it has
+short tails. The second is a bend: half of what a straight line in u leaves of |u|. A column with two values is centred
+but not standardised, so that a rare category does not get a large weight.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+import numpy.typing as npt
+from scipy.special import ndtri
+
+Floats = npt.NDArray[np.float64]
+
+_KNOTS = (0.002, 0.01, 0.025, 0.05, 0.1, 0.2, 0.35, 0.5, 0.65, 0.8, 0.9, 0.95, 0.975, 0.99, 0.998)  # quantiles
+_WIDE = 200  # features above which there are no bends: they would add more noise and time than they are worth
+_INDICATOR = 1.5  # distance between the two values of an indicator, in standard deviations of a measurement
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Terms:
+    """Functions of one feature each. They are linear between their knots, and constant beyond them.
+
+    Args:
+        columns: The feature of each term, shape (t,).
+        knots: Ascending values of that feature, shape (t, k). The last one can be repeated.
+        values: Values of the term at the knots, shape (t, k).
+    """
+
+    columns: npt.NDArray[np.int64]
+    knots: Floats
+    values: Floats
+
+    @classmethod
+    def of(cls, features: Floats) -> Terms:
+        """Returns terms with mean 0 for these rows, shape (n, d). The order of the rows does not matter."""
+        columns, all_knots, all_values = [], [], []
+        for column in range(features.shape[1]):
+            ordered = np.sort(features[:, column])
+            knots = np.unique(np.quantile(ordered, _KNOTS, method="nearest"))
+            for values in _shapes(ordered, knots)[: 2 if features.shape[1] <= _WIDE else 1]:
+                centred = values - np.interp(ordered, knots, values).mean()
+                columns.append(column)
+                all_knots.append(np.pad(knots, (0, len(_KNOTS) - len(knots)), mode="edge"))
+                all_values.append(np.pad(centred, (0, len(_KNOTS) - len(knots)), mode="edge"))
+        return cls(np.array(columns), np.array(all_knots), np.array(all_values))
+
+    def __call__(self, features: Floats) -> Floats:
+        """Returns the terms of each row, shape (n, t)."""
+        terms = np.empty((len(self.columns), len(features)))
+        for term, column, knots, values in zip(terms, self.columns, self.knots, self.values, strict=True):
+            term[:] = np.interp(features[:, column], knots, values)
+        return terms.T
+
+
+def _shapes(ordered: Floats, knots: Floats) -> list[Floats]:
+    """Returns the values at the knots of each term of one sorted feature."""
+    if len(knots) <= 2:
+        return [_INDICATOR * np.arange(len(knots), dtype=np.float64)]
+    ranks = (np.searchsorted(ordered, knots) + np.searchsorted(ordered, knots, "right")) / (2 * len(ordered))
+    inner = np.interp(ordered, knots[[0, -1]], [0, 1])  # so that one wild value does not set the scale
+    z_scores = (np.interp(knots, knots[[0, -1]], [0, 1]) - inner.mean()) / inner.std()
+    score = (ndtri(ranks) + np.clip(z_scores, -4, 4)) / 2
+    score -= np.interp(ordered, knots, score).mean()
+    rows = np.interp(ordered, knots, score)
+    slope = rows @ np.interp(ordered, knots, abs(score)) / (rows @ rows)
+    return [score, (abs(score) - slope * score) / 2]
