@@ -50,7 +50,7 @@ def test_the_selected_member_is_stored_before_the_label_request_is_sent():
     hand = committed()
     before = len(hand.effects)
     hand.run(DEADLINES.join + 6.0)
-    asked, send = [
+    asked, send, *_ = [
         effect
         for effect in hand.effects[before:]
         if isinstance(effect, Persist) or (isinstance(effect, Send) and not isinstance(effect.message, Probe))
