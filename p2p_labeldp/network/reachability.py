@@ -1,4 +1,4 @@
-"""A deployed peer joins a round only after a signed request has reached it.
+"""A deployed peer joins a round only after a request of the learner has reached it.
 
 A peer behind a firewall can call others. If it joined, its members would spend their labels and wait for it in vain.
 So it first asks the learner to call it back, and shows its record to nobody until then. The learner gains no power
@@ -41,6 +41,7 @@ async def is_reached(
     began, request = loop.time(), wire.encode(CallBack(own.host, own.port))
     pause, longest = PAUSE_SECONDS
     promised = warned = False
+    host.awaited = learner.peer_id  # other peers can have a contact with another address than ``own``
     while not host.reached.is_set():
         if loop.time() - began >= patience:
             if promised:

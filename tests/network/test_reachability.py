@@ -29,13 +29,15 @@ REPORTED, NOT_CALLED = (Outcome.REPORTED, None), (Outcome.UNREACHABLE, Reason.NO
 DEADLINES = Deadlines(join=9.0, exchange=13.0, closing=17.0, report=19.0)
 
 
-async def play(directory, numbers, *, hidden=(), quorum=0):
+async def play(directory, numbers, *, hidden=(), quorum=0, known=False):
     """Runs a round of the peers ``numbers``. Returns their outcomes and all events.
 
-    The ``hidden`` ones can call others, but nothing answers at their addresses.
+    The ``hidden`` ones can call others, but nothing answers at their addresses. If they are ``known``, the other peers
+    have contacts with the addresses at which they really listen.
     """
     events, announced, stopped = [], asyncio.get_running_loop().create_future(), asyncio.Event()
-    port, *ports = free_ports(1 + len(numbers))
+    port, *ports = free_ports(1 + len(numbers) + len(hidden))
+    real = {ports[numbers.index(i)]: ports.pop() for i in hidden}
 
     async def given():
         return terms(deadlines=DEADLINES, gossip_period=0.5, quorum=quorum)
@@ -46,6 +48,7 @@ async def play(directory, numbers, *, hidden=(), quorum=0):
     coins = [randomness.Secret(bytes([i]) * 32) for i in numbers]
     rings = [Keys(one.identity()) for one in coins]
     everyone = [Address(ring.peer_id, "127.0.0.1", port) for ring, port in zip(rings, ports, strict=True)]
+    contacts = [Address(one.peer_id, one.host, real.get(one.port, one.port)) for one in everyone] if known else everyone
     with ExitStack() as stack:
         setups = []
         for i, secret, ring, own in zip(numbers, coins, rings, everyone, strict=True):
@@ -57,15 +60,15 @@ async def play(directory, numbers, *, hidden=(), quorum=0):
                 host=own.host,
                 port=own.port,
                 learner=learner,
-                contacts=tuple(everyone),
+                contacts=tuple(contacts),
                 sequence=int(time.time() * 1000),
                 store=stack.enter_context(closing(open_beside(directory / f"{i}.key", peer_id=ring.peer_id.hex()))),
             )
             setups.append(setup)
-        closed, listen = {port for i, port in zip(numbers, ports, strict=True) if i in hidden}, Host.listen
+        listen = Host.listen
 
         async def elsewhere(self, host, port, **options):
-            return await listen(self, host, 0 if port in closed else port, **options)
+            return await listen(self, host, real.get(port, port), **options)
 
         stack.enter_context(mock.patch.object(Host, "listen", elsewhere))
         await run_peers(setups, events.append)
@@ -75,10 +78,10 @@ async def play(directory, numbers, *, hidden=(), quorum=0):
     return [ends[setup.name] for setup in setups], events
 
 
-@pytest.mark.parametrize("quorum", [0, 12])
+@pytest.mark.parametrize(("quorum", "known"), [(0, False), (12, True)])
 @on_own_clock
-async def test_six_of_twelve_report_and_the_other_six_join_the_next_round(tmp_path, caplog, quorum):
-    ends, events = await play(tmp_path, range(12), hidden=range(6), quorum=quorum)
+async def test_six_of_twelve_report_and_the_other_six_join_the_next_round(tmp_path, caplog, quorum, known):
+    ends, events = await play(tmp_path, range(12), hidden=range(6), quorum=quorum, known=known)
     assert ends == [NOT_CALLED] * 6 + [REPORTED] * 6
     assert sum(isinstance(event, Joined) for event in events) == 6
     named = {event.about for event in events if isinstance(event, Rejected) and "127.0.0.1:" in event.about}
