@@ -182,20 +182,18 @@ def command(
         typer.echo(FEW_REPORTS, err=True)
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)
-    if not as_json:
+    if not as_json and out is None:
         settings = [one for one in source.changes if not one.strip().startswith("conditions.")]  # both refuse them
-        typer.echo(_next(source, settings, peers=done.result.peers, out=out, bundled=data_dir is None))
-    elif out is not None and source.own and not quiet:
-        typer.echo(next_commands.for_saved_run(out), err=True)
+        typer.echo(_next(source, settings, peers=done.result.peers, bundled=data_dir is None))
+    elif out is not None and (not as_json or (source.own and not quiet)):
+        typer.echo(next_commands.for_saved_run(out, claimed=bool(done.result.claim)), err=as_json)
 
 
-def _next(source: data_source.Subject, settings: list[str], *, peers: int, out: str | None, bundled: bool) -> str:
+def _next(source: data_source.Subject, settings: list[str], *, peers: int, bundled: bool) -> str:
     """Returns the last lines of the output: what the user can do next.
 
     ``measure`` and ``deploy`` are suggested only for what they take: resampling, on data that need no ``--data-dir``.
     """
-    if out is not None:
-        return next_commands.for_saved_run(out)
     config = source.config
     if (
         bundled

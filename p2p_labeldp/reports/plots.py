@@ -104,7 +104,9 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
         # below the axes, because curves can be anywhere inside
         handles = [handle for name in panels for handle in axes[name].get_legend_handles_labels()[0]]
         if handles:
-            figure.legend(handles=handles, loc="outside lower center", ncols=min(4, 2 * len(panels)))
+            figure.legend(
+                handles=handles, loc="outside lower center", ncols=min(4, 2 * len(panels), -(-len(handles) // 2))
+            )
     return figure
 
 
@@ -162,7 +164,9 @@ def _draw_epsilons(axis: Any, bands: Sequence[Band], stated: str) -> None:
     if estimated := [band for band in bands if band.estimate]:
         _draw_estimates(axis, estimated, [1] * len(estimated)).set_label("resampling, measured")
     axis.set(ylabel=r"$\varepsilon$ of one label")
-    if min(exact) > 0:
+    if math.isnan(bands[0].shuffle):
+        axis.set_ylim(0, None)
+    elif min(exact) > 0:
         axis.set_yscale("log", subs=(2, 5))
         axis.set_ylim(min(exact) / 2, None)  # smaller lower bounds would flatten everything else
         axis.yaxis.set_major_formatter("{x:g}")

@@ -21,4 +21,4 @@ def places_down(value: float) -> str:
 def digits_up(value: float) -> str:
     """Formats a number with three significant digits, rounded up."""
     # repr gives the shortest decimal; the exact binary value can be slightly above a round number.
-    return f"{Context(prec=3, rounding=ROUND_CEILING).create_decimal(repr(value)):.2e}"
+    return f"{Context(prec=3, rounding=ROUND_CEILING).create_decimal(repr(value)):.2e}" if value else "0"

@@ -50,7 +50,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
     Args:
         estimator: The classifier to train. Default: logistic regression on standardised features.
         epsilon: Target of each fit against the learner, at delta = 1/s^2 for a cluster of s rows.
-        mechanism: Name of the mechanism that randomizes the labels; ``release_labels`` lists them.
+        mechanism: Key of the mechanism that randomizes the labels, or your own class; see ``release_labels``.
         classes: The label space. Default: the values in ``y``, which makes public that they occur.
         clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
         minimum_size: Clusters with fewer rows are merged.
@@ -68,7 +68,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         estimator: Any = None,
         *,
         epsilon: float = 1.0,
-        mechanism: str = "resampling",
+        mechanism: str | object = "resampling",
         classes: Sequence[Any] | None = None,
         clusters: int | None = None,
         minimum_size: int = 20,

@@ -209,6 +209,7 @@ def test_masked_counts_have_a_larger_epsilon_against_all_members():
 def test_a_users_run_is_shown_as_claimed_and_has_no_statement(capsys, tmp_path):
     shown = printed(capsys, *RUN, "--mechanism", "mine.py:Mine", "--out", "run")
     assert shown.count(CLAIM) == 3  # the summary and both adversaries
+    assert "verify" not in shown
     saved = tmp_path / "work" / "run"
     result = json.loads((saved / "result.json").read_text())
     assert {view["method"] for view in result["views"]} == {CLAIM}
@@ -259,6 +260,7 @@ def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdi
         words = [word for word in command if word != "--json"]
         shown = printed(capsys, *words, "--trials", "1000", "--mechanism", f"mine.py:{name}")
         assert f" {verdict}" in shown
+        assert "0.00e" not in shown  # delta is 0
         assert ("the stated epsilon 1.000 does not hold" in shown) == (verdict == "fail")
         assert f"claimed by {name}, not proved" in shown
         assert "only the released labels of one cluster" in " ".join(shown.split())

@@ -14,10 +14,11 @@ _SHARD_PEERS = 100  # in one suggested container; few containers fit the memory 
 _MOST_PEERS = 2000  # of a suggested deployment, which runs on one computer
 
 
-def for_saved_run(directory: str) -> str:
-    """Returns lines that say how to check and show a saved run."""
+def for_saved_run(directory: str, *, claimed: bool = False) -> str:
+    """Returns lines that say how to check and show a saved run. A ``claimed`` guarantee cannot be checked."""
     path = _argument(directory)
-    return formatted({"check the saved run": ["verify", path], "write a page about it": ["report", path]})
+    check = {} if claimed else {"check the saved run": ["verify", path]}
+    return formatted({**check, "write a page about it": ["report", path]})
 
 
 def for_configuration(configuration: str, settings: Sequence[str], *, peers: int) -> str:

@@ -120,7 +120,7 @@ def columns(*names: str, left: tuple[str, ...] = ()) -> Table:
 
 def small(delta: float) -> str:
     """Formats a delta with three significant digits, rounded up."""
-    return "0" if delta == 0 else digits_up(delta)
+    return digits_up(delta)
 
 
 def _plain(value: Any) -> str:
