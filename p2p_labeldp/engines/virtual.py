@@ -18,6 +18,7 @@ from functools import partial
 import msgspec
 
 from p2p_labeldp import randomness
+from p2p_labeldp.config import Conditions
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.engines.faults import AnyFault, Latency, Loss
@@ -46,6 +47,7 @@ from p2p_labeldp.randomness import Stream
 JOIN_SPREAD_SECONDS = 1.0  # all peers start within this time
 
 _MESSAGES, _LEARNER, _LEAVING = 0, 1, 20  # separate random streams
+_PERFECT = Conditions()
 
 
 class _TransparentKeys:
@@ -231,7 +233,7 @@ class _Round:
         self._network.begin(
             of_study(spec, keys).peer(self._cast.opened),
             Address(keys.peer_id, spec.host, spec.port),
-            store=partial(self._store, peer),
+            store=partial(self._store, peer) if self._study.conditions != _PERFECT else None,
             skew=reply.elapsed - self._network.now,
         )
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import heapq
 import itertools
+import math
 import random
 import struct
 from collections.abc import Callable, Iterable
@@ -90,12 +91,17 @@ class _Process:
 
 @dataclass(slots=True, eq=False)
 class _Request:
-    """A request on its way. ``then`` gets the first result, a reply or the reason of a failure, and is then None."""
+    """A request on its way. ``then`` gets the first result, a reply or the reason of a failure, and is then None.
+
+    Few requests time out, so the timeout is scheduled only when no other result is certain to come before ``expires``.
+    """
 
     sender: bytes
     to: bytes
     message: AnyMessage
     then: Callable[[Message | str], None] | None
+    expires: float = math.inf
+    certain: bool = False  # whether a result is scheduled by then
 
     def finish(self, result: Message | str) -> None:
         then, self.then = self.then, None
@@ -135,7 +141,7 @@ class VirtualNetwork:
         self._processes: dict[bytes, _Process] = {}
         self._heap: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
         self._count = itertools.count()  # events of the same time happen in the order of their scheduling
-        self._trace = hashlib.sha256()
+        self._trace: list[Event | tuple[float, bytes, type]] = []  # hashed on demand, which saves most rounds the time
         faults, ids = list(faults), places or {}
         self._latencies = [fault for fault in faults if isinstance(fault, Latency)]
         self._losses = [fault.probability for fault in faults if isinstance(fault, Loss)]
@@ -161,7 +167,10 @@ class VirtualNetwork:
     @property
     def trace_hash(self) -> str:
         """Digest of all deliveries and events so far, in order. It does not depend on ciphertexts."""
-        return self._trace.hexdigest()
+        digest = hashlib.sha256()
+        for one in self._trace:
+            digest.update(encode(one) if isinstance(one, Event) else _time(one[0]) + one[1] + one[2].__name__.encode())
+        return digest.hexdigest()
 
     # -- parties ---------------------------------------------------------------------------------------------------
 
@@ -215,7 +224,7 @@ class VirtualNetwork:
             self._record_pause(process, process.blocked_until)
 
     def _clock(self, process: _Process) -> float:
-        return max(0.0, self.now + process.skew)
+        return max(0.0, self.now + process.skew) if process.skew else self.now
 
     def _record_pause(self, process: _Process, until: float) -> None:
         party = process.address.peer_id
@@ -284,7 +293,7 @@ class VirtualNetwork:
         if self._watcher is not None:
             self._watcher.happened(party, event)
         if (public := exported(event)) is not None:
-            self._trace.update(encode(public))
+            self._trace.append(public)
             self.facts.append(public)
 
     def _after(self, delay: float, action: Callable[..., None], *given: Any) -> None:
@@ -357,12 +366,21 @@ class VirtualNetwork:
         """Sends a request. The sender gets exactly one result by the timeout: a reply or a failure."""
         if not process.running:
             return
-        then = partial(self._when_unblocked, process, self._notify, send.send_id)
-        request = _Request(process.address.peer_id, send.to.peer_id, send.message, then)  # type: ignore[arg-type]  # machines send known ones
+        then, expires = partial(self._when_unblocked, process, self._notify, send.send_id), self.now + send.timeout
+        request = _Request(process.address.peer_id, send.to.peer_id, send.message, then, expires)  # type: ignore[arg-type]  # machines send known ones
         if self._watcher is not None:
             self._watcher.sent(request.sender, request.to, request.message, self.now)
-        self.at(self.now + send.timeout, request.finish, "timeout")
         self._transmit(request)
+
+    def _finish_in(self, seconds: float, request: _Request, result: Message | str) -> None:
+        if self.now + seconds < request.expires:
+            request.certain = True
+            self.at(self.now + seconds, request.finish, result)
+
+    def _time_out(self, request: _Request) -> None:
+        if not request.certain and request.expires < math.inf:
+            request.certain = True
+            self.at(request.expires, request.finish, "timeout")
 
     def _notify(self, process: _Process, send_id: int, result: AnyMessage | str) -> None:
         if isinstance(result, str):
@@ -377,24 +395,29 @@ class VirtualNetwork:
         for duplication in self._duplications:
             if self._rng.random() < duplication.probability:
                 arrivals.append(arrivals[0] + duplication.seconds * self._rng.random())
+        in_time = False
         for latency in arrivals:
             if not self._lost(request.sender, request.to):
                 self.at(self.now + latency, self._arrive, request)
+                in_time |= self.now + latency < request.expires
+        if not in_time:
+            self._time_out(request)
 
     def _arrive(self, request: _Request) -> None:
         process = self._processes.get(request.to)
         if process is None:
-            self.at(self.now + self._latency(), request.finish, "unreachable")
+            self._finish_in(self._latency(), request, "unreachable")
         else:
             self._when_unblocked(process, self._handle_request, request)
+        self._time_out(request)
 
     def _handle_request(self, process: _Process, request: _Request) -> None:
-        self._trace.update(_time(self.now) + request.to + type(request.message).__name__.encode())
+        self._trace.append((self.now, request.to, type(request.message)))
         clock, way_back = self._clock(process), self._latency()
         reply = process.machine.receive(request.message, request.sender, clock)
         delay = self._run_effects(process)
         if delay is None:
-            self.at(self.now + way_back, request.finish, "unreachable")
+            self._finish_in(way_back, request, "unreachable")
             return
         if request.to in self.tampers:
             reply = self.tampers[request.to](request.message, request.sender, reply)
@@ -408,4 +431,4 @@ class VirtualNetwork:
         if self._watcher is not None:
             self._watcher.replied(request.to, request.sender, request.message, reply, clock)
         if not self._lost(request.to, request.sender):
-            self.at(self.now + way_back, request.finish, reply)
+            self._finish_in(way_back, request, reply)

@@ -24,7 +24,9 @@ def effects(prepared: Prepared, played: EngineResult) -> ConditionsResult | None
         return None
     ends = {event.peer: event.reason or event.outcome for event in played.facts if isinstance(event, Ended)}
     left = {peer for peer, end in ends.items() if end is Reason.CRASHED}
-    in_vain = Counter(str(ends[peer]) for peer in played.spent.difference(report.peer for report in reports))
+    in_vain = Counter(
+        str(ends.get(peer, "failed")) for peer in played.spent.difference(report.peer for report in reports)
+    )
     large_enough = np.flatnonzero(prepared.sizes >= prepared.study.terms.minimum_size).tolist()
     lost = sorted(set(large_enough).difference(report.cluster for report in reports))
     return ConditionsResult(
