@@ -38,6 +38,7 @@ MINIMUM_BLOCKS = {
     "README.md": 1,
     "docs/accounting.md": 11,
     "docs/architecture.md": 1,
+    "docs/conditions.md": 3,
     "docs/deployment.md": 2,
     "docs/guarantees.md": 1,
     "docs/masked-sums.md": 3,

@@ -133,7 +133,8 @@ def conditions(result: Result) -> list[str]:
         listed = ", ".join(map(str, lost[:_MOST_LISTED])) + f" and {len(lost) - _MOST_LISTED:,} more" * (
             len(lost) > _MOST_LISTED
         )
-        remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} would have saved them"
+        would = "would probably" if found.message_loss or found.delay else "would"  # other messages would be lost
+        remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} {would} have saved them"
         if found.tolerated_loss_needed is None:
             other = "longer exchange.deadlines" if found.message_loss or found.delay else "larger clusters"
             remedy = f"no tolerated loss would have saved them all; try {other}"
