@@ -107,16 +107,19 @@ def profile(run: SavedRun, found: Profile, *, key: str) -> str:
 
 
 def measured(bands: Sequence[Band], *, key: str) -> str:
-    """Plots measured lower bounds and exact values of epsilon against cluster size."""
+    """Plots measured and exact epsilon against cluster size."""
     description = (
-        "Epsilon that the best test reached in many repeated rounds, and its exact maximum. A measured value is a"
-        " lower bound, not a guarantee. A measured value above the exact one would show an error."
+        "Epsilon that the best attack reached, with its confidence interval, a lower bound from plain rounds, and the"
+        " exact maximum. A measured value is no guarantee. A lower bound above the exact value would show an error."
     )
+    found = [(band.cluster_size, *band.estimate) for band in bands if band.estimate is not None]
+    points, bars = [(size, value) for size, _, value, _ in found], [(size, low, high) for size, low, _, high in found]
     above = [band for band in bands if band.measured > band.exact]
     description += f" {len(above)} of {len(bands)} are above." if above else " None is above."
     series = [
         Series(name="exact", style="learner", points=[(band.cluster_size, band.exact) for band in bands]),
-        Series(name="measured", style="measured", points=[(b.cluster_size, b.measured) for b in bands], line=False),
+        *([Series(name="measured", style="measured", points=points, line=False, bars=bars)] if found else []),
+        Series(name="at least", style="other", points=[(b.cluster_size, b.measured) for b in bands], line=False),
         Series(name="local epsilon", style="local", points=[(b.cluster_size, b.local) for b in bands]),
     ]
     return markup.figure(

@@ -80,6 +80,13 @@ def test_the_page_is_complete_and_loads_no_other_files():
         Page(text.replace("</figure>", "", 1))
 
 
+def test_a_measured_epsilon_is_shown_with_its_interval():
+    bands = [Band(cluster_size=8, measured=0.1, exact=0.3, shuffle=0.4, local=1.4, estimate=(0.27, 0.3, 0.33))]
+    text = page.render([kept()], [bands])
+    assert "0.300 (0.270 to 0.330)" in text
+    assert '<polyline class="measured"' in text
+
+
 def test_every_figure_has_content_a_title_and_a_description():
     bands = [Band(cluster_size=s, measured=0.1, exact=0.3, shuffle=0.4, local=1.4) for s in (8, 16)]
     text = page.render([kept(), kept(name="two")], [bands, ()])
