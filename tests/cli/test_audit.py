@@ -133,7 +133,7 @@ def test_without_options_the_measured_epsilon_stands_beside_the_exact_one(capsys
         (["--delta", "nan"], "--delta: nan given"),
         (["--confidence", "1"], "--confidence: 1.0 given"),
         (["--confidence", "nan"], "--confidence: nan given"),
-        (["--engine", "internet"], "--engine: 'internet' given; it must be one of population, virtual, processes"),
+        (["--engine", "internet"], "--engine: 'internet' given; it must be one of processes, virtual, population"),
         (["--engine", "virtual", "--peers", "1"], "--peers: 1 given"),
         (["--peers", "64"], "--peers: 64 given; it needs --engine processes"),
         (["--seed", "-1"], "--seed: -1 given; it must be from 0 to 2^64 - 1"),

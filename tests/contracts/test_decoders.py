@@ -52,6 +52,8 @@ READ_ELSEWHERE = {
     "data/user_tables/csv_reader.py": "a table of the user's; tests/owndata",
     "deployment/shard.py": "the operator's own peers; tests/cli/test_shard.py",
     "engines/processes/single_party.py": "a study's own specs; tests/end_to_end/test_hosts.py",
+    "engines/tasks.py": "tasks and results on the user's own Dask cluster; tests/engines/test_tasks.py",
+    "experiment/public_round.py": "the file that deploy wrote for its learner; tests/experiment/test_public_round.py",
     "results/saved_run.py": "a run's own directory; tests/cli/test_report.py",
     "results/saved_model.py": "a run's own directory; tests/results/test_saved_model.py",
     "updates/engines/learner.py": "the launcher's order, from a pipe of its own",
