@@ -33,8 +33,8 @@ The result has for each size
     of at least this size
 
 The population engine runs the rounds, and umbrella sampling over its random draws gives the interval. With --engine
-processes or virtual, communicating peers run them, with as many clusters per round as --peers allows; the interval is
-then computed from their flip rate. --mechanism measures another mechanism, such as cluster_rr, or your own class. It
+processes or virtual, communicating peers run them. Each round then has as many clusters as --peers allows, and the
+interval comes from the flip rate. The option --mechanism names another mechanism, such as cluster_rr, or your class. It
 gets a lower bound from 20,000 trials, and fails if that is above its stated epsilon. With classes = 2, a
 flip_probability and sample(labels, rng), it is measured like resampling.
 

@@ -1,7 +1,7 @@
 """``take_part`` and ``open_round``: a real peer and a real learner in the caller's event loop, in any thread.
 
-They run the code of the commands ``peer`` and ``learner``, but handle no signal and print nothing. Cancelling them does
-what SIGTERM does to the commands.
+Both functions run the code of the commands ``peer`` and ``learner``. Signals and output are left to the caller.
+Cancelling a function does what SIGTERM does to its command.
 """
 
 from __future__ import annotations

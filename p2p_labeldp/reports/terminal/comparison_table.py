@@ -10,7 +10,7 @@ from rich.text import Text
 
 from p2p_labeldp.mechanisms.kinds import OWN
 from p2p_labeldp.reports.rounding import places_up
-from p2p_labeldp.reports.terminal.answers import small
+from p2p_labeldp.reports.terminal.answers import aligned, small
 
 CENTRAL = "inf: a trusted party sees the true labels"
 _BY_AUC = "compare by the AUC: a model that flags rows of a rare class pays for them with accuracy"
@@ -66,13 +66,5 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
 
 
 def _aligned(rows: Sequence[Sequence[str]], *, left: int) -> Text:
-    """Aligns the first ``left`` columns to the left and the others to the right. A Rich table would truncate cells."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    lines = []
-    for row in rows:
-        cells = [
-            cell.ljust(width) if number < left else cell.rjust(width)
-            for number, (cell, width) in enumerate(zip(row, widths, strict=True))
-        ]
-        lines.append("  ".join(cells).rstrip())
-    return Text("\n".join(lines))
+    """Aligns the first ``left`` columns to the left and the others to the right."""
+    return Text("\n".join(aligned(rows, ("<" * left).ljust(len(rows[0]), ">"))))

@@ -11,7 +11,7 @@ from rich.text import Text
 
 from p2p_labeldp.reports import explanations, summary
 from p2p_labeldp.reports.rounding import places_up
-from p2p_labeldp.reports.terminal.answers import small
+from p2p_labeldp.reports.terminal.answers import aligned, small
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.verdict import Verdict
 
@@ -51,7 +51,7 @@ def _verdict(result: Result) -> list[Text]:
 
 def _risks(result: Result) -> list[str]:
     lines = summary.risk_lines(result)
-    return _aligned(lines, "<<") if lines else []
+    return aligned(lines, "<<") if lines else []
 
 
 def _accuracy(result: Result) -> list[str]:
@@ -74,7 +74,7 @@ def _classes(verdict: Verdict) -> list[str]:
         baseline = one.rows if one.label == verdict.commonest else 0
         name = one.label if one.label.isprintable() else repr(one.label)
         rows.append([name, f"{one.found} of {one.rows}", f"{baseline} of {one.rows}"])
-    return _aligned(rows, "<>>")
+    return aligned(rows, "<>>")
 
 
 def _guarantees(result: Result) -> list[str]:
@@ -85,7 +85,7 @@ def _guarantees(result: Result) -> list[str]:
         rows.append([one.adversary, places_up(one.guarantee.epsilon), small(one.guarantee.delta), one.method])
     seed = " without a seed" if result.study else ""
     worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
-    return [f"the guarantee{seed}{worst}; it {SCOPE}", *_aligned(rows, "<>><")]
+    return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><")]
 
 
 def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
@@ -104,7 +104,7 @@ def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
         flip = "-" if one.flip_probability is None else f"{one.flip_probability:.5g}"
         bounds = places_up(one.epsilon), small(one.delta), places_up(one.local_epsilon)
         rows.append([str(one.id), str(one.size), flip, *bounds])
-    return [*_aligned(rows, ">>>>>>"), *notes]
+    return [*aligned(rows, ">>>>>>"), *notes]
 
 
 def _round(result: Result, title: str) -> list[str]:
@@ -121,12 +121,3 @@ def _round(result: Result, title: str) -> list[str]:
         clusters = f"{len(result.sums)} cluster{'s' * (len(result.sums) != 1)}"
         lines.append(f"the peers added up their labels in {groups}; the noisy counts of {clusters} were unmasked")
     return [*lines, *summary.conditions(result)]
-
-
-def _aligned(rows: Sequence[Sequence[str]], sides: str) -> list[str]:
-    """Pads each column to the left (``<``) or right (``>``). A Rich table would cut cells on a narrow terminal."""
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return [
-        "  ".join(f"{cell:{side}{width}}" for cell, side, width in zip(row, sides, widths, strict=True)).rstrip()
-        for row in rows
-    ]
