@@ -14,7 +14,7 @@ from collections.abc import Callable
 from itertools import product
 from typing import Any
 
-from p2p_labeldp.accounting import cluster, composition, planning
+from p2p_labeldp.accounting import cluster, planning, repeated_rounds
 
 
 def timed(question: Callable[..., Any], *arguments: Any, **named: Any) -> tuple[Any, float]:
@@ -24,7 +24,7 @@ def timed(question: Callable[..., Any], *arguments: Any, **named: Any) -> tuple[
 
 
 def generic_epsilon(size: int, flip: float) -> float:
-    losses = composition.loss_distribution(cluster_size=size, flip_probability=flip, ones=0)
+    losses = repeated_rounds.loss_distribution(cluster_size=size, flip_probability=flip, ones=0)
     return float(losses.get_epsilon_for_delta(1 / size**2))
 
 

@@ -18,7 +18,7 @@ The folders, from the bottom up; a module imports only from the lines above its 
 - ``engines``, ``results``: three ways to run a round; its result and signed statement
 - ``experiment``, ``updates``: from a configuration to a result; the whole pipeline of private model updates
 - ``reports``, ``sites``: tables, plots, the HTML report, the dashboard; a study among organisations
-- ``studies``, ``deployment``: the Python functions, comparing and measuring; files for containers
+- ``api``, ``deployment``: the Python functions, comparing and measuring; files for containers
 - ``cli``: the commands
 
 Importing the package is cheap: the names below are imported when they are first used.
@@ -36,17 +36,17 @@ if TYPE_CHECKING:
     from typing import Any
 
     from p2p_labeldp.accounting.planning import RosterPlan, plan_roster, roster_epsilon
+    from p2p_labeldp.api.accountant import Accountant
+    from p2p_labeldp.api.audits import audit
+    from p2p_labeldp.api.estimator import LabelDPClassifier
+    from p2p_labeldp.api.federation import federate
+    from p2p_labeldp.api.notebook import account, compare, measure, plan, simulate
+    from p2p_labeldp.api.parties import open_round, take_part
+    from p2p_labeldp.api.released_labels import ReleasedLabels, release_labels
     from p2p_labeldp.config import Config, load
     from p2p_labeldp.errors import ConfigurationError, LabelDPError
     from p2p_labeldp.experiment import Run, run
     from p2p_labeldp.results.result import Result
-    from p2p_labeldp.studies.accountant import Accountant
-    from p2p_labeldp.studies.audits import audit
-    from p2p_labeldp.studies.estimator import LabelDPClassifier
-    from p2p_labeldp.studies.federation import federate
-    from p2p_labeldp.studies.notebook import account, compare, measure, plan, simulate
-    from p2p_labeldp.studies.parties import open_round, take_part
-    from p2p_labeldp.studies.released_labels import ReleasedLabels, release_labels
 
 __all__ = [
     "Accountant",
@@ -76,19 +76,19 @@ __all__ = [
 ]
 
 _HOMES = {
-    "simulate": "studies.notebook",
-    "account": "studies.notebook",
-    "plan": "studies.notebook",
-    "measure": "studies.notebook",
-    "audit": "studies.audits",
-    "compare": "studies.notebook",
-    "federate": "studies.federation",
-    "open_round": "studies.parties",
-    "take_part": "studies.parties",
-    "release_labels": "studies.released_labels",
-    "ReleasedLabels": "studies.released_labels",
-    "LabelDPClassifier": "studies.estimator",
-    "Accountant": "studies.accountant",
+    "simulate": "api.notebook",
+    "account": "api.notebook",
+    "plan": "api.notebook",
+    "measure": "api.notebook",
+    "audit": "api.audits",
+    "compare": "api.notebook",
+    "federate": "api.federation",
+    "open_round": "api.parties",
+    "take_part": "api.parties",
+    "release_labels": "api.released_labels",
+    "ReleasedLabels": "api.released_labels",
+    "LabelDPClassifier": "api.estimator",
+    "Accountant": "api.accountant",
     "load": "config",
     "run": "experiment",
     "Config": "config",

@@ -36,7 +36,7 @@ from dataclasses import asdict, dataclass
 import numpy as np
 
 import p2p_labeldp
-from frame import Study
+from lib.frame import Study
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing.audit import SHOWN_LABELS, nobody_or_everybody, tally
 from p2p_labeldp.auditing.conformance import conformance

@@ -41,7 +41,7 @@ import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
-from frame import Study, legend_below
+from lib.frame import Study, legend_below
 from p2p_labeldp.accounting import coalition
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.auditing.lower_bound import Tally, lower_bound

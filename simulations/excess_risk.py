@@ -53,7 +53,7 @@ import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
-from frame import Study
+from lib.frame import Study
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.accounting.planning import least_flip

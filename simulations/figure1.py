@@ -71,13 +71,13 @@ from typing import Any
 
 import numpy as np
 
-import figure1_curves as curves
-import figure1_data as data
 import p2p_labeldp
-from figure1_curves import BOXES, CURVES, Cell, FlipCell, NoiseCell
-from figure1_shape import Shape, draw
-from finished import Finished, Value, finish
-from frame import Study, arguments, read_table
+from lib import figure1_curves as curves
+from lib import figure1_data as data
+from lib.figure1_curves import BOXES, CURVES, Cell, FlipCell, NoiseCell
+from lib.figure1_shape import Shape, draw
+from lib.finished import Finished, Value, finish
+from lib.frame import Study, arguments, read_table
 
 CLUSTERS = 100
 LAST_PANEL = 0.5

@@ -47,7 +47,7 @@ from itertools import chain
 import numpy as np
 
 import p2p_labeldp
-from frame import Study
+from lib.frame import Study
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.faults import Loss

@@ -52,7 +52,7 @@ import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
-from frame import Study, legend_below
+from lib.frame import Study, legend_below
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import multiclass
 from p2p_labeldp.accounting.multiclass import Classes

@@ -54,7 +54,7 @@ have no clusters, which is the worst case for *mates*. n = 500, 4000, 16000; d =
 integrals, including the best possible one (Bayes). Real data: breast-cancer and digits (even or odd), with three tenths
 held out in each trial. epsilon .25 to 16. KMeans clusters are computed from the features of at most 4,000 rows. 10
 trials, and 3 to choose plans, or 2 for n = 16000 (--quick: 4 and 1, fewer cells and epsilons). Intervals are Student's,
-of paired differences for comparisons, and wider if trials share rows (``studies.comparing.confidence_interval``). Seed
+of paired differences for comparisons, and wider if trials share rows (``api.comparing.confidence_interval``). Seed
 93.
 
 "Ahead" and "behind" mean that the 95 % interval of the paired difference is beyond .01. Each claim is about all cells.
@@ -75,8 +75,8 @@ from dataclasses import asdict, dataclass
 import numpy as np
 from scipy.stats import t as student
 
-from frame import Study
-from labels_or_updates_contest import (
+from lib.frame import Study
+from lib.labels_or_updates_contest import (
     EPSILONS,
     MATES,
     METHODS,
@@ -89,9 +89,9 @@ from labels_or_updates_contest import (
     failures,
     summary,
 )
-from labels_or_updates_people import People, World, bayes_accuracy
-from labels_or_updates_picture import draw
-from labels_or_updates_pipelines import (
+from lib.labels_or_updates_people import People, World, bayes_accuracy
+from lib.labels_or_updates_picture import draw
+from lib.labels_or_updates_pipelines import (
     CLUSTERS,
     FIT_ROWS,
     PLANS,

@@ -28,8 +28,8 @@ from statistics import fmean, stdev
 import numpy as np
 import numpy.typing as npt
 
-import figure1_data as images
-from frame import RESULTS, Study, read_table
+from lib import figure1_data as images
+from lib.frame import RESULTS, Study, read_table
 from p2p_labeldp.data import clustering, datasets
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.experiment import central_release

@@ -44,8 +44,8 @@ from dataclasses import asdict, dataclass
 import numpy as np
 
 import p2p_labeldp
-from baselines import DELTA, Sampler, Vector, euclidean_laplace, gaussian, hemisphere, laplace, one_coordinate
-from frame import Study
+from lib.baselines import DELTA, Sampler, Vector, euclidean_laplace, gaussian, hemisphere, laplace, one_coordinate
+from lib.frame import Study
 from p2p_labeldp import randomness
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG

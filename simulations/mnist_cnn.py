@@ -39,10 +39,10 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from frame import Study
-from network_rounds import Data, Plan
-from network_study import FOLDERS, QUICK, run
-from network_table import Claims
+from lib.frame import Study
+from lib.network_rounds import Data, Plan
+from lib.network_study import FOLDERS, QUICK, run
+from lib.network_table import Claims
 from p2p_labeldp.data.datasets import read_images
 from p2p_labeldp.updates.models.networks import MNIST, MNIST_PARAMETERS
 

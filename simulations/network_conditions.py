@@ -19,7 +19,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from statistics import fmean
 
-from frame import Study
+from lib.frame import Study
 from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting.leaving import tolerated_loss_for
 

@@ -39,11 +39,11 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from frame import Study, legend_below
+from lib.frame import Study, legend_below
 from p2p_labeldp import config
+from p2p_labeldp.api.measuring import MeasureSettings, Row, measure
+from p2p_labeldp.api.measuring.row import plain
 from p2p_labeldp.reports.measurements import measured
-from p2p_labeldp.studies.measuring import Question, Row, measure
-from p2p_labeldp.studies.measuring.row import plain
 
 SEED = 30
 SIZES = (10, 32, 100, 316, 1000, 3162, 10_000)
@@ -65,7 +65,7 @@ DROPPED = (
 def cell(size: int, flip: float, labels: int, steps: int) -> Row:
     """Returns one row. Only the flip probability of the configuration matters."""
     chosen = config.from_mapping({"data": {"name": "synthetic"}, "mechanism": {"flip_probability": flip}})
-    return measure(Question(config=chosen, trials=labels // size, steps=steps, seed=SEED, accuracy=False), size)
+    return measure(MeasureSettings(config=chosen, trials=labels // size, steps=steps, seed=SEED, accuracy=False), size)
 
 
 def holds(row: Row) -> bool:

@@ -57,9 +57,8 @@ import numpy.typing as npt
 from scipy.special import expit
 
 import p2p_labeldp
-from frame import Study
-from p2p_labeldp import randomness
-from private_logistic_theory import (
+from lib.frame import Study
+from lib.private_logistic_theory import (
     DIMENSION,
     PEOPLE,
     SHARES,
@@ -71,6 +70,7 @@ from private_logistic_theory import (
     predicted_distance,
     variances,
 )
+from p2p_labeldp import randomness
 
 SEED = 91
 BATCH = 100

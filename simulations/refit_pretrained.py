@@ -70,15 +70,15 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
 from typing import Literal
 
-from frame import Study
-from kept_curves import once
-from last_layer import LastLayer
-from network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Plan, one_thread, run_curve
-from network_study import FOLDERS
+from lib.frame import Study
+from lib.kept_curves import once
+from lib.last_layer import LastLayer
+from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Plan, one_thread, run_curve
+from lib.network_study import FOLDERS
+from lib.refit_picture import draw
+from lib.refit_table import MIDDLE, SWEPT, Row, cohorts, header, levels, of, share
+from lib.refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PARAMETERS, PLAN, UNTRAINED, WORDS, Task, images, words
 from p2p_labeldp.updates.accounting.epsilon import PeerLedger, most_participations
-from refit_picture import draw
-from refit_table import MIDDLE, SWEPT, Row, cohorts, header, levels, of, share
-from refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PARAMETERS, PLAN, UNTRAINED, WORDS, Task, images, words
 
 BESIDE = ((NOT_PRIVATE, math.inf), (HONEST, MIDDLE), (HONEST, SWEPT))
 """Curves of the models that are not pretrained."""

@@ -44,7 +44,7 @@ import numpy.typing as npt
 from threadpoolctl import threadpool_limits
 
 import p2p_labeldp
-from frame import Study, legend_below
+from lib.frame import Study, legend_below
 from p2p_labeldp import randomness
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.datasets import split

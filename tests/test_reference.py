@@ -12,12 +12,15 @@ import msgspec
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.studies import comparing, notebook
+from p2p_labeldp.api import comparing, notebook
 
 BUILD = Path(__file__).parents[1] / "docs" / "reference" / "build.py"
 PUBLIC = {
     **{name: getattr(p2p_labeldp, name) for name in p2p_labeldp.__all__ if name != "__version__"},
-    **{one.__name__: one for one in (notebook.Simulated, notebook.Accounted, notebook.Planned, notebook.Measured)},
+    **{
+        one.__name__: one
+        for one in (notebook.Simulated, notebook.AccountResult, notebook.PlanResult, notebook.MeasureResult)
+    },
     **{one.__name__: one for one in (comparing.compare, comparing.Compared, comparing.Comparison)},
 }
 
@@ -116,7 +119,7 @@ def test_pages_need_no_network(pages):
 
 def test_the_first_page_leads_to_all_others(pages):
     text = (pages / "p2p_labeldp.html").read_text()
-    for name in ("accounting", "studies", "data"):
+    for name in ("accounting", "api", "data"):
         assert f'href="p2p_labeldp/{name}.html"' in text
     assert 'href="accounting/planning.html"' in (pages / "p2p_labeldp" / "accounting.html").read_text()
     assert 'id="simulate"' in text

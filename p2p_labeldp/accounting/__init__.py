@@ -14,7 +14,7 @@ Entry points:
 - ``shuffle``: the same with a trusted shuffler, exact and by published bounds
 - ``coalition``: the learner with members that follow the protocol
 - ``multiclass``: a certified bound for more than two classes
-- ``composition``: several rounds with fresh flips, through dp-accounting
+- ``repeated_rounds``: several rounds with fresh flips, through dp-accounting
 - ``ledger``: different releases of the same labels added up: label rounds, DP-SGD, updates
 - ``dp_sgd``: training with Gaussian noise
 - ``published_bounds``: formulas of papers, for comparison only

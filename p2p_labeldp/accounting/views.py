@@ -18,7 +18,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
-from p2p_labeldp.accounting import cluster, coalition, composition, multiclass, shuffle
+from p2p_labeldp.accounting import cluster, coalition, multiclass, repeated_rounds, shuffle
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import is_exact
@@ -169,7 +169,7 @@ class _Release:
             epsilon = shuffle.epsilon(cluster_size=size, flip_probability=f, delta=delta)
             method = f"{self.kind}: permutation"
         elif self.fresh:
-            epsilon = composition.fresh_rounds_epsilon(
+            epsilon = repeated_rounds.fresh_rounds_epsilon(
                 cluster_size=size, flip_probability=f, rounds=self.rounds, delta=delta, reports=self.each
             )
             method = f"composition: {self.rounds} fresh rounds"

@@ -83,16 +83,16 @@ def command(
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
     clock, conditions = _settings(overrides or [])
 
+    from p2p_labeldp.api.arguments import check_audited_rounds
     from p2p_labeldp.engines.processes import check_system
-    from p2p_labeldp.studies.arguments import check_audited_rounds
 
     with refusing():
         if table.named(engine).has_processes:
             check_system()
         check_audited_rounds(cluster_size, 2 if trials is None else trials)
 
+    from p2p_labeldp.api.audits import audit
     from p2p_labeldp.engines import peer_source
-    from p2p_labeldp.studies.audits import audit
 
     def playing(number: int, of: int) -> None:
         print(f"round {number} of {of} begins", file=sys.stderr, flush=True)

@@ -74,9 +74,9 @@ def command(
         sheet=sheet,
     )
 
+    from p2p_labeldp.api import comparing, own_mechanism
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.reports.terminal import comparison_table
-    from p2p_labeldp.studies import comparing, own_mechanism
 
     def say(number: int) -> None:
         if not quiet:

@@ -128,7 +128,7 @@ def create(
         prepared = chosen.prepared()
     else:
         prepared = experiment.prepare(chosen, engine="processes", seed=None)
-    config_checks.deployable(prepared.config)
+    config_checks.check_deployable(prepared.config)
     parameters = prepared.deployed_terms
     secret = os.urandom(ROUND_KEY_BYTES)
     manifest = parameters.manifest(round_key=Keys(secret).sealing_public, opened=time.time())

@@ -17,7 +17,7 @@ from p2p_labeldp.cli.output.answers import refusing
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from p2p_labeldp.studies.measuring import Question, Row
+    from p2p_labeldp.api.measuring import MeasureSettings, Row
 
 HELP = """Measure privacy and accuracy for several cluster sizes.
 
@@ -133,15 +133,15 @@ def command(
     chosen = config.load(configuration, overrides or [])  # before slow imports, so that errors appear at once
     wanted = _parsed(sizes)
 
+    from p2p_labeldp.api.measuring import MeasureSettings, check, result_files, saved_rows, sweep
+    from p2p_labeldp.api.measuring.row import plain
     from p2p_labeldp.engines.peer_source import PEERS
     from p2p_labeldp.reports import measurements
-    from p2p_labeldp.studies.measuring import Question, check, result_files, saved_rows, sweep
-    from p2p_labeldp.studies.measuring.row import plain
 
     if peers is not None and engine == "population":
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
     with refusing(steps="--steps"):
-        question = Question(
+        question = MeasureSettings(
             config=chosen,
             trials=trials,
             seed=seed,
@@ -194,7 +194,7 @@ def command(
             typer.echo(_TARGET.format(chosen.mechanism.target_epsilon))
 
 
-def _trials_text(question: Question, sizes: Sequence[int]) -> str:
+def _trials_text(question: MeasureSettings, sizes: Sequence[int]) -> str:
     """Returns the number of trials per cluster size as text: one number, or a range if it depends on the size."""
     trials = sorted({question.trials_at(size) for size in sizes})
     return f"{trials[0]:,} trials each" if len(trials) == 1 else f"{trials[0]:,} to {trials[-1]:,} trials"

@@ -68,8 +68,8 @@ def command(
 
 def _measured(directory: Path, config_hash: str) -> Sequence[Band]:
     """Returns the epsilons that ``measure`` saved in a run's directory for the run's configuration."""
-    from p2p_labeldp.studies.measuring import result_files, saved_rows
-    from p2p_labeldp.studies.measuring.row import from_line
+    from p2p_labeldp.api.measuring import result_files, saved_rows
+    from p2p_labeldp.api.measuring.row import from_line
 
     try:
         content = (directory / saved_rows.NAME).read_bytes()

@@ -97,7 +97,7 @@ def command(
     """Runs ``p2p-labeldp run``, which ``HELP`` describes."""
     kind = None
     if mechanism is not None:
-        from p2p_labeldp.studies import own_mechanism
+        from p2p_labeldp.api import own_mechanism
 
         kind = own_mechanism.kind_of(mechanism)
         overrides = [*(overrides or []), f"mechanism.kind={kind.key}"]
@@ -168,7 +168,7 @@ def command(
                     page.finished(done.result)
             if directory is not None:
                 with progress.long_step(f"saving the run in {out}", say=not quiet):
-                    experiment.keep(done, directory)
+                    experiment.save_run(done, directory)
     if as_json:
         if done.result.study:  # the table says so itself
             typer.echo(f"{result_table.STUDY} (anyone who knows seed {seed} can compute every flip)", err=True)

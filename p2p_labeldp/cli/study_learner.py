@@ -11,7 +11,7 @@ from p2p_labeldp.cli.options.study import Lines, keys_in, listener
 from p2p_labeldp.cli.options.tls import bind_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import keep
+from p2p_labeldp.experiment import save_run
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.network.store import Store
@@ -67,7 +67,7 @@ def run(
         if not collected.reports:
             return Ending(Exit.SPENT, "no result: a round began, and no site sent a report")
         done = result.run_of(invited, collected, events, keys, learner.server.traffic)
-        keep(done, directory)
+        save_run(done, directory)
         learner.progress.change(saved_in=str(Path(out).absolute()))
         store.forget()
         for note in done.result.notes:

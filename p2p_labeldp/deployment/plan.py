@@ -192,7 +192,7 @@ def make(
         raise ConfigurationError(
             "given, but `deploy` creates no enrolments for its peers; remove this setting", field="policy.enrolment_key"
         )
-    config_checks.deployable(chosen)
+    config_checks.check_deployable(chosen)
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))
     prepared = experiment.prepare(chosen, engine="processes", seed=None)
@@ -245,7 +245,7 @@ def make(
     )
 
 
-def _timing(prepared: experiment.Prepared, *, start_seconds: float) -> tuple[str, ...]:
+def _timing(prepared: experiment.PreparedRun, *, start_seconds: float) -> tuple[str, ...]:
     """Returns the settings for the quorum, the gossip period and the phases. A value of the configuration is kept.
 
     The learner's own defaults would depend on its cores, and it may have to resume its round on another computer.

@@ -20,30 +20,30 @@ from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_e
 from p2p_labeldp.experiment.deployed_learner import learn_from_peers
 from p2p_labeldp.experiment.preparation import (
     PUBLIC_SEED,
-    Prepared,
+    PreparedRun,
     fit_clusters,
     minimum_size,
     own_table,
     prepare,
     split_of,
 )
-from p2p_labeldp.experiment.run_round import Progress, Release, Silence
-from p2p_labeldp.experiment.running import Run, accuracy, keep, run, versions
-from p2p_labeldp.experiment.training import yardsticks
+from p2p_labeldp.experiment.run_experiment import Run, accuracy, run, save_run, versions
+from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
+from p2p_labeldp.experiment.training import baseline_accuracies
 
 __all__ = [
     "ENGINES",
     "MAX_PROCESSES",
     "PUBLIC_SEED",
-    "Prepared",
+    "PreparedRun",
     "Progress",
     "Release",
     "Run",
-    "Silence",
+    "NoProgress",
     "accuracy",
     "check_engine",
     "fit_clusters",
-    "keep",
+    "save_run",
     "learn_from_peers",
     "minimum_size",
     "own_table",
@@ -52,5 +52,5 @@ __all__ = [
     "split_of",
     "versions",
     "with_kind",
-    "yardsticks",
+    "baseline_accuracies",
 ]

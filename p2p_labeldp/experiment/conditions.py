@@ -12,12 +12,12 @@ import numpy as np
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.events import Ended, Held, Listed, Name, Reason, Tallied
-from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.results.result import ConditionsResult
 
 
-def effects(prepared: Prepared, played: EngineResult) -> ConditionsResult | None:
+def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | None:
     """Returns the round's conditions and their effects; None if it had none."""
     settings, reports = msgspec.structs.asdict(prepared.config.conditions), played.collected.reports
     if not any(settings.values()):
@@ -39,7 +39,7 @@ def effects(prepared: Prepared, played: EngineResult) -> ConditionsResult | None
     )
 
 
-def _needed(prepared: Prepared, played: EngineResult, lost: list[int], left: set[Name]) -> float | None:
+def _needed(prepared: PreparedRun, played: EngineResult, lost: list[int], left: set[Name]) -> float | None:
     """Returns the smallest tolerated loss that would have saved all ``lost`` clusters, or None if there is none."""
     from p2p_labeldp.accounting import leaving  # imports scipy.stats, which takes half a second
 

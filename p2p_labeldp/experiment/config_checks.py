@@ -44,7 +44,7 @@ def with_kind(config: Config, kind: Kind | None) -> Config:
     return msgspec.structs.replace(config, mechanism=msgspec.structs.replace(config.mechanism, kind=kind.key))
 
 
-def supported(config: Config, engine: str) -> None:
+def check_supported(config: Config, engine: str) -> None:
     kind, has_peers = config.mechanism.kind, table.named(engine).has_peers
     if engine != "virtual":
         config.conditions.refuse()
@@ -73,7 +73,7 @@ def supported(config: Config, engine: str) -> None:
             )
 
 
-def deployable(config: Config) -> None:
+def check_deployable(config: Config) -> None:
     """Refuses an exchange phase that deployed peers would refuse."""
     seconds = config.exchange.deadlines.exchange
     if config.mechanism.kind == central_mechanisms.RESAMPLING and (seconds or math.inf) < LEAST_EXCHANGE_SECONDS:
@@ -83,7 +83,7 @@ def deployable(config: Config) -> None:
         )
 
 
-def shareable(config: Config, own: UserTable | None, seed: int | None) -> None:
+def check_shareable(config: Config, own: UserTable | None, seed: int | None) -> None:
     """Refuses to save a user's labels unchanged in a run without a seed, whose files may be shared."""
     if own is not None and seed is None and config.mechanism.kind == "none":
         raise ConfigurationError(
@@ -92,7 +92,7 @@ def shareable(config: Config, own: UserTable | None, seed: int | None) -> None:
         )
 
 
-def flip(config: Config, num_classes: int) -> None:
+def check_flip(config: Config, num_classes: int) -> None:
     """Checks the flip probability against the number of classes."""
     flip = config.mechanism.flip_probability
     most = randomized_response.largest_flip(num_classes)
@@ -102,7 +102,7 @@ def flip(config: Config, num_classes: int) -> None:
         )
 
 
-def rows(config: Config, peers: int, engine: str) -> None:
+def check_rows(config: Config, peers: int, engine: str) -> None:
     """Checks that a user's table has enough rows for the clusters, and not too many for the engine."""
     least, count = config.clusters.minimum_size, config.clusters.count
     if peers < least:

@@ -18,10 +18,10 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Event, Outcome, SumEnded, Traffic
 from p2p_labeldp.experiment import config_checks, preparation, public_round, run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
-from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
-from p2p_labeldp.experiment.run_round import Progress, Silence
-from p2p_labeldp.experiment.running import Run, keep, versions
+from p2p_labeldp.experiment.run_experiment import Run, save_run, versions
+from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol.address import Address
@@ -30,7 +30,7 @@ from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Secret
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.run_directory import RunDirectory
-from p2p_labeldp.results.statement import Basis, Engine
+from p2p_labeldp.results.statement import Engine, StatementInputs
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import LearnerSetup
@@ -51,7 +51,7 @@ def learn(
 
 
 async def lead(
-    prepared: Prepared,
+    prepared: PreparedRun,
     setup: LearnerSetup,
     stopped: asyncio.Event,
     *,
@@ -78,13 +78,13 @@ async def lead(
     """
     from p2p_labeldp.network import learner
 
-    began, progress, config = time.monotonic() - prepared.seconds, progress or Silence(), prepared.config
+    began, progress, config = time.monotonic() - prepared.seconds, progress or NoProgress(), prepared.config
     terms = prepared.deployed_terms
     keys, proposal = setup.keys, setup.proposal
     opened_at: float | None = None
     resumed = learner.in_a_round(setup.store)
     if not resumed:
-        config_checks.deployable(config)
+        config_checks.check_deployable(config)
     if proposal is not None and not resumed:
         opened_at = learner.check_proposal(proposal, terms=terms, keys=keys).opened  # before it listens
     events: list[Event] = []
@@ -121,7 +121,7 @@ async def lead(
     progress.learning()
     done = await asyncio.to_thread(_trained, prepared, collected, events, keys, began)
     if out is not None and setup.store is not None:
-        await asyncio.to_thread(keep, done, out)
+        await asyncio.to_thread(save_run, done, out)
     elif out is not None:
         await _keep_at_last(done, out, stopped)
     return done
@@ -136,7 +136,7 @@ async def _keep_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) ->
     warned = False
     while True:
         try:
-            return await asyncio.to_thread(keep, done, out)
+            return await asyncio.to_thread(save_run, done, out)
         except OSError as exc:
             problem = f"{str(out.path)!r} can't be written: {exc.strerror or exc}"
         if stopped.is_set() and (place := await asyncio.to_thread(_kept_elsewhere, done)) is not None:
@@ -154,12 +154,12 @@ async def _keep_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) ->
 def _kept_elsewhere(done: Run) -> str | None:
     """Saves a result in a new temporary directory, and returns its path; None if that fails too."""
     with suppress(OSError), tempfile.TemporaryDirectory(prefix="p2p-labeldp-") as scratch:
-        keep(done, RunDirectory(Path(scratch)))
+        save_run(done, RunDirectory(Path(scratch)))
         return str(Path(scratch).rename(f"{scratch}-result"))
     return None
 
 
-def _trained(prepared: Prepared, collected: Collected, events: list[Event], keys: Keys, began: float) -> Run:
+def _trained(prepared: PreparedRun, collected: Collected, events: list[Event], keys: Keys, began: float) -> Run:
     """Trains on the reports, and returns the model with the round's guarantees."""
     config = prepared.config
     noisy = run_round.noisy_of(prepared, collected)
@@ -180,9 +180,11 @@ def _trained(prepared: Prepared, collected: Collected, events: list[Event], keys
         versions=versions(),
         complete=collected.complete,
         unverified=not prepared.split.verified,
-        verdict=training.judged(prepared, model, noisy, noisy.flips or {}) if training.has_risks(prepared) else None,
+        verdict=training.held_out_verdict(prepared, model, noisy, noisy.flips or {})
+        if training.has_risks(prepared)
+        else None,
     )
-    basis = Basis(
+    basis = StatementInputs(
         engine=Engine.DEPLOYMENT,
         num_classes=len(prepared.split.label_space),
         rosters=collected.rosters,
@@ -201,7 +203,7 @@ def _trained(prepared: Prepared, collected: Collected, events: list[Event], keys
     )
 
 
-def prepared_for(config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None]) -> Prepared:
+def prepared_for(config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None]) -> PreparedRun:
     """Prepares the round. The labels of a configuration's data are used only to evaluate the model.
 
     If version 0.1.0 has signed its clusters, the table keeps the split of that version.

@@ -7,7 +7,7 @@ from typing import TypedDict
 
 from p2p_labeldp.engines import table
 from p2p_labeldp.events import Counted
-from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
@@ -23,7 +23,7 @@ class Guarantees(TypedDict):
     sums: list[list[int]]
 
 
-def guarantees_of(prepared: Prepared, rosters: Sequence[CollectedRoster], counted: Sequence[Counted]) -> Guarantees:
+def guarantees_of(prepared: PreparedRun, rosters: Sequence[CollectedRoster], counted: Sequence[Counted]) -> Guarantees:
     """Returns the guarantees of a round with these rosters, and its noisy counts if it has any."""
     mechanism, config, classes = prepared.mechanism, prepared.config, len(prepared.split.label_space)
     groups: list[ClusterResult] = []

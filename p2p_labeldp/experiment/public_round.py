@@ -24,7 +24,7 @@ from p2p_labeldp.data.user_tables import TableReading, feature_columns
 from p2p_labeldp.data.user_tables.column_readings import CategoryColumn, NumberColumn
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import preparation, suggested_clusters
-from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.experiment.preparation import PreparedRun
 
 SUFFIX = ".public.json"
 _LEAST_SECONDS = {"join": 60.0, "exchange": 30.0, "closing": 20.0, "report": 20.0}
@@ -54,7 +54,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         """Returns the content of the file that ``read`` reads. Its name must end in ``SUFFIX``."""
         return msgspec.json.encode(self).decode() + "\n"
 
-    def prepared(self) -> Prepared:
+    def prepared(self) -> PreparedRun:
         """Prepares the round for its learner. The split of the result has no rows.
 
         Raises:
@@ -83,7 +83,7 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         return replace(local, pace=pace, study=replace(local.study, terms=terms), reading=self.reading)
 
 
-def of(prepared: Prepared) -> PublicRound:
+def of(prepared: PreparedRun) -> PublicRound:
     """Returns the public side of a round on labelled data, for a learner that must not have these data."""
     # The default period depends on the number of cores, and a learner can resume its round on another computer.
     network = msgspec.structs.replace(prepared.config.network, gossip_period=prepared.pace.gossip_period)
@@ -95,7 +95,7 @@ def of(prepared: Prepared) -> PublicRound:
     )
 
 
-def reading_of(prepared: Prepared) -> TableReading:
+def reading_of(prepared: PreparedRun) -> TableReading:
     """Returns how the columns of new rows are read for the model of a round."""
     split = prepared.split
     return prepared.reading or numbers(split.feature_names or split.train_features.shape[1], split.label_space)

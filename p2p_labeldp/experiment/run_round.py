@@ -24,14 +24,14 @@ from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
 from p2p_labeldp.experiment import central_release, conditions, training
-from p2p_labeldp.experiment.preparation import Prepared
+from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.protocol.roster import plan_for, plan_together
 from p2p_labeldp.protocol.round_outcome import Collected, CollectedRoster, Evidence
 from p2p_labeldp.results import round_guarantees
 from p2p_labeldp.results.central_mechanisms import AnyMechanism
-from p2p_labeldp.results.result import ConditionsResult, Noisy, count_outcomes
-from p2p_labeldp.results.statement import Basis, Engine
+from p2p_labeldp.results.result import ConditionsResult, NoisyReports, count_outcomes
+from p2p_labeldp.results.statement import Engine, StatementInputs
 
 
 class Progress(Protocol):
@@ -50,7 +50,7 @@ class Progress(Protocol):
         ...
 
 
-class Silence:
+class NoProgress:
     """Ignores all progress."""
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None: ...
@@ -65,7 +65,7 @@ class RoundResult:
     facts: Iterable[Event]
     outcomes: dict[str, int]
     rosters: list[CollectedRoster]
-    noisy: Noisy
+    noisy: NoisyReports
     seconds: dict[str, float]
     messages: int | None = None
     bytes: int | None = None
@@ -87,12 +87,12 @@ def starting(engine: str) -> AbstractContextManager[None]:
     return supervisor.started_early(launcher.LEARNER, launcher.ZYGOTE)
 
 
-def play(prepared: Prepared, progress: Progress) -> RoundResult:
+def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
     """Runs the round on the chosen engine."""
     return _peers(prepared, progress) if table.named(prepared.engine).has_peers else _population(prepared)
 
 
-def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
+def _peers(prepared: PreparedRun, progress: Progress) -> RoundResult:
     """Runs the round with peers that exchange messages."""
     played = (
         _processes(prepared, progress) if table.named(prepared.engine).has_processes else virtual.play(prepared.study)
@@ -112,7 +112,7 @@ def _peers(prepared: Prepared, progress: Progress) -> RoundResult:
     )
 
 
-def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
+def _processes(prepared: PreparedRun, progress: Progress) -> EngineResult:
     """Runs the round with processes, and computes its guarantees as soon as a peer has accepted its roster.
 
     The guarantees depend only on the cluster sizes and are cached. The accounting after the round reuses them if all
@@ -133,7 +133,7 @@ def _processes(prepared: Prepared, progress: Progress) -> EngineResult:
     return played
 
 
-def _account_for_plans(prepared: Prepared) -> None:
+def _account_for_plans(prepared: PreparedRun) -> None:
     config, terms = prepared.config, prepared.study.terms
     rosters = [
         CollectedRoster.of(cluster, plan_for(size, terms))
@@ -144,9 +144,9 @@ def _account_for_plans(prepared: Prepared) -> None:
     round_guarantees.of_views(rosters, clusters, config, len(terms.classes))
 
 
-def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
+def basis_of(prepared: PreparedRun, played: RoundResult) -> StatementInputs:
     """Returns the rosters, keys and other data that are needed to write ``guarantee.json``."""
-    return Basis(
+    return StatementInputs(
         engine=Engine(prepared.engine),
         num_classes=len(prepared.split.label_space),
         rosters=played.rosters,
@@ -155,7 +155,7 @@ def basis_of(prepared: Prepared, played: RoundResult) -> Basis:
     )
 
 
-def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
+def noisy_of(prepared: PreparedRun, collected: Collected) -> NoisyReports:
     """Returns the learner's reports as arrays. With masked counts, each report also gets a soft training target: the
     label distribution estimated from its cluster's noisy counts."""
     reports, width = collected.reports, prepared.study.features.shape[1]
@@ -165,7 +165,7 @@ def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
         for counted in collected.counted:
             counts[counted.cluster] = counted.counts
         targets = nearest_distributions(counts, np.bincount(clusters, minlength=len(counts)))[clusters]
-    return Noisy(
+    return NoisyReports(
         peers=[report.peer for report in reports],
         clusters=clusters,
         counts=counts,
@@ -177,7 +177,7 @@ def noisy_of(prepared: Prepared, collected: Collected) -> Noisy:
     )
 
 
-def _population(prepared: Prepared) -> RoundResult:
+def _population(prepared: PreparedRun) -> RoundResult:
     """Runs the round as arrays. A cluster below the minimum size abstains, as its peers would on a network."""
     if prepared.mechanism is not None:
         return _central(prepared, prepared.mechanism)
@@ -210,7 +210,7 @@ def _population(prepared: Prepared) -> RoundResult:
         facts=_LazyEvents(partial(_population_events, played, taking_part)),
         outcomes={name: count for name, count in counts.items() if count},
         rosters=rosters,
-        noisy=Noisy(
+        noisy=NoisyReports(
             peers=reporters.tolist(),
             clusters=played.clusters[reporters],
             features=study.features[reporters],
@@ -222,7 +222,7 @@ def _population(prepared: Prepared) -> RoundResult:
     )
 
 
-def _central(prepared: Prepared, mechanism: AnyMechanism) -> RoundResult:
+def _central(prepared: PreparedRun, mechanism: AnyMechanism) -> RoundResult:
     """Releases all labels at once. No peer abstains, because none waits for another."""
     began, study = time.monotonic(), prepared.study
     played = central_release.play(
@@ -237,7 +237,7 @@ def _central(prepared: Prepared, mechanism: AnyMechanism) -> RoundResult:
         facts=_LazyEvents(played.facts),
         outcomes={Outcome.REPORTED.value: len(study)},
         rosters=[],
-        noisy=Noisy(
+        noisy=NoisyReports(
             peers=range(len(study)),
             clusters=played.clusters,
             features=study.features,
@@ -276,13 +276,13 @@ Release = Callable[[npt.NDArray[np.integer[Any]]], npt.NDArray[np.integer[Any]]]
 """Maps the true labels of one cluster, shape (s,), to the labels that its members report."""
 
 
-def released(prepared: Prepared, release: Release) -> Noisy:
+def released(prepared: PreparedRun, release: Release) -> NoisyReports:
     """Applies ``release`` to the true labels of each cluster, and returns the results as reports. No round is run."""
     labels = prepared.study.labels
     reported = np.empty(len(labels), dtype=np.int64)
     for cluster in range(len(prepared.sizes)):
         members = np.flatnonzero(prepared.clusters == cluster)
         reported[members] = release(labels[members])
-    return Noisy(
+    return NoisyReports(
         peers=list(range(len(labels))), clusters=prepared.clusters, features=prepared.study.features, labels=reported
     )

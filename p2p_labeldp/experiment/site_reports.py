@@ -11,12 +11,12 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.events import Event, Outcome
 from p2p_labeldp.experiment import training
-from p2p_labeldp.experiment.running import Run, versions
+from p2p_labeldp.experiment.run_experiment import Run, versions
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.results import round_guarantees, site_views
-from p2p_labeldp.results.result import Accuracy, Noisy, Result
-from p2p_labeldp.results.statement import Basis, Engine
+from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
+from p2p_labeldp.results.statement import Engine, StatementInputs
 
 
 def learn_from_sites(
@@ -33,7 +33,7 @@ def learn_from_sites(
     """Trains a model on the reports of a study's last round, and returns it in a ``Run`` with the guarantees. Accuracy
     is not measured, because the learner has no true labels."""
     reports, rosters = collected.reports, collected.rosters
-    noisy = Noisy(
+    noisy = NoisyReports(
         peers=[report.peer for report in reports],
         clusters=np.array([report.cluster for report in reports], dtype=np.int64),
         features=np.array([report.features for report in reports], dtype=np.float64),
@@ -64,7 +64,7 @@ def learn_from_sites(
         facts=events,
         noisy=noisy,
         config=settings,
-        basis=Basis(
+        basis=StatementInputs(
             engine=Engine.DEPLOYMENT, num_classes=len(classes), rosters=rosters, evidence=collected.evidence, keys=keys
         ),
         model=training.fit_reports(noisy, settings.learner.model, label_space=classes),

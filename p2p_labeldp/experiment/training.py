@@ -14,26 +14,26 @@ import numpy.typing as npt
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.datasets.split import majority
 from p2p_labeldp.data.labels import LabelSpace
-from p2p_labeldp.experiment.preparation import PUBLIC_SEED, Prepared
+from p2p_labeldp.experiment.preparation import PUBLIC_SEED, PreparedRun
 from p2p_labeldp.learning import erm
 from p2p_labeldp.learning.calibration import Calibration
 from p2p_labeldp.learning.label_sums import LabelSums
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.no_privacy import NoPrivacy
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
-from p2p_labeldp.results.result import Accuracy, Noisy
+from p2p_labeldp.results.result import Accuracy, NoisyReports
 from p2p_labeldp.results.risk_figures import RiskFigures, figures_of
 from p2p_labeldp.results.verdict import Verdict, commonest_class, verdict_of
 
 TRIED_ROWS = 20_000  # unused, but a released name
 
 
-def has_risks(prepared: Prepared) -> bool:
+def has_risks(prepared: PreparedRun) -> bool:
     """Returns whether the data are a user's table with two classes. Built-in data sets keep the paper's model."""
     return prepared.split.name == user_tables.NAME and len(prepared.split.label_space) == 2
 
 
-def fit(prepared: Prepared, noisy: Noisy) -> Any:
+def fit(prepared: PreparedRun, noisy: NoisyReports) -> Any:
     """Returns a model fitted to the reports; None if there are none."""
     return fit_reports(
         noisy,
@@ -46,7 +46,7 @@ def fit(prepared: Prepared, noisy: Noisy) -> Any:
 
 
 def fit_reports(
-    noisy: Noisy,
+    noisy: NoisyReports,
     model_name: str,
     *,
     label_space: LabelSpace,
@@ -75,7 +75,7 @@ def fit_reports(
     return erm.fit(model_name, noisy.features, noisy.labels, label_space=label_space, seed=seed)
 
 
-def _label_sums(noisy: Noisy, mechanism: object) -> LabelSums | None:
+def _label_sums(noisy: NoisyReports, mechanism: object) -> LabelSums | None:
     """Describes the output as noisy sums of labels; None if it has no such form."""
     if noisy.flips is not None:
         flips = np.array([noisy.flips[cluster] for cluster in noisy.clusters.tolist()])
@@ -91,34 +91,40 @@ def _label_sums(noisy: Noisy, mechanism: object) -> LabelSums | None:
     return noisy.feature_sums if isinstance(noisy.feature_sums, LabelSums) else None
 
 
-def measured(prepared: Prepared, model: Any) -> float:
+def held_out_accuracy(prepared: PreparedRun, model: Any) -> float:
     return erm.accuracy(model, prepared.split.test_features, prepared.split.test_labels)
 
 
-def accuracy_of(prepared: Prepared, model: Any) -> Accuracy:
+def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
     held_out = len(prepared.split.test_labels)
-    private = measured(prepared, model) if held_out and model is not None else None
+    private = held_out_accuracy(prepared, model) if held_out and model is not None else None
     # A result without a seed can be shared, so it must not use peers' true labels.
-    non_private, majority = yardsticks(prepared) if held_out and prepared.study.seed is not None else (None, None)
+    non_private, majority = (
+        baseline_accuracies(prepared) if held_out and prepared.study.seed is not None else (None, None)
+    )
     return Accuracy(private=private, non_private=non_private, majority=majority, held_out=held_out)
 
 
-def yardsticks(prepared: Prepared) -> tuple[float, float]:
+def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
     """Returns two non-private baselines: the accuracy of training on true labels, and of the majority class."""
     split = prepared.split
     baseline = majority(split.train_labels, split.test_labels, label_space=split.label_space)
-    return measured(prepared, non_private_model(prepared)), baseline
+    return held_out_accuracy(prepared, non_private_model(prepared)), baseline
 
 
-def non_private_model(prepared: Prepared) -> Any:
+def non_private_model(prepared: PreparedRun) -> Any:
     """Returns the model that is fitted in the same way to the true labels."""
     split = prepared.split
     labels = split.train_labels.astype(np.int64)
-    true = Noisy(peers=range(len(labels)), clusters=prepared.clusters, features=split.train_features, labels=labels)
+    true = NoisyReports(
+        peers=range(len(labels)), clusters=prepared.clusters, features=split.train_features, labels=labels
+    )
     return fit(replace(prepared, mechanism=NoPrivacy(num_classes=len(split.label_space))), true)
 
 
-def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, float]) -> Verdict | None:
+def held_out_verdict(
+    prepared: PreparedRun, model: Any, noisy: NoisyReports, flips: Mapping[int, float]
+) -> Verdict | None:
     """Judges whether the model is useful; None without a model. Reads true labels of held-out rows only."""
     split = prepared.split
     if model is None or not len(split.test_labels):
@@ -133,7 +139,7 @@ def judged(prepared: Prepared, model: Any, noisy: Noisy, flips: Mapping[int, flo
     )
 
 
-def _risk_figures(prepared: Prepared, model: Any) -> RiskFigures | None:
+def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
     split = prepared.split
     if not has_risks(prepared) or np.ptp(split.test_labels) == 0:
         return None

@@ -162,7 +162,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
-class Noisy:
+class NoisyReports:
     """The mechanism's output, on which the learner trains: one row for each report, ordered by peer.
 
     Args:

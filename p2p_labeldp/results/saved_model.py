@@ -26,7 +26,7 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning.calibration import Calibration, score_of_shares
 from p2p_labeldp.learning.terms import Terms
-from p2p_labeldp.results.result import Noisy
+from p2p_labeldp.results.result import NoisyReports
 
 COLUMNS, MODEL = "columns.json", "model.npz"
 VERSION = 2
@@ -96,7 +96,7 @@ class SavedModel:
         return scores
 
 
-def files(model: Any, noisy: Noisy, reading: TableReading) -> dict[str, str | bytes]:
+def files(model: Any, noisy: NoisyReports, reading: TableReading) -> dict[str, str | bytes]:
     """Returns the content of ``columns.json`` and ``model.npz``, by file name.
 
     Args:
@@ -154,7 +154,7 @@ def load(directory: str | Path) -> SavedModel:
     return model
 
 
-def _parameters(fitted: Any, noisy: Noisy, scaler: Any) -> dict[str, Any]:
+def _parameters(fitted: Any, noisy: NoisyReports, scaler: Any) -> dict[str, Any]:
     """Returns the kind and the parameters of a fitted classifier, as named arrays."""
     if hasattr(fitted, "estimators_"):
         trees = [one.tree_ for one in fitted.estimators_]

@@ -10,7 +10,7 @@ from scipy import stats
 
 from p2p_labeldp.accounting import cluster, multiclass
 from p2p_labeldp.accounting.dp_sgd import gaussian
-from p2p_labeldp.accounting.ledger import composing
+from p2p_labeldp.accounting.ledger import sum_of_releases
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER, MODELS, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.errors import UnsupportedComposition
@@ -50,7 +50,7 @@ def test_rounds_with_new_flips_cost_no_more_than_stated(size, classes, flip, eps
     release = LabelRounds(clusters=(Members(size=size, flip_probability=flip),), num_classes=classes)
     once, twice = (exact_delta(epsilon, rounds, size, flip, classes) for rounds in (1, 2))
     assert once * (1 - 1e-9) <= release.delta(LEARNER, epsilon) <= 1.5 * once
-    assert twice * (1 - 1e-9) <= composing.delta({release: 2}, LEARNER, epsilon) <= 1.5 * twice
+    assert twice * (1 - 1e-9) <= sum_of_releases.delta({release: 2}, LEARNER, epsilon) <= 1.5 * twice
 
 
 @pytest.mark.parametrize(("size", "flip"), [(10, 0.1), (100, 0.03), (1000, 0.01)])
@@ -63,7 +63,7 @@ def test_a_loss_distribution_has_nearly_the_exact_epsilon(size, flip):
 def test_gaussian_releases_add_up_to_one():
     releases = {NoisySteps(noise_multiplier=z, sampling_probability=1.0, steps=n): 1 for z, n in ((8.0, 4), (5.0, 1))}
     mu = math.hypot(2 * math.sqrt(4) / 8, 2 / 5)
-    assert composing.epsilon(releases, LEARNER, 1e-5) == pytest.approx(gaussian.epsilon(mu, 1e-5), rel=1e-3)
+    assert sum_of_releases.epsilon(releases, LEARNER, 1e-5) == pytest.approx(gaussian.epsilon(mu, 1e-5), rel=1e-3)
 
 
 def test_randomized_responses_add_up_as_binomials_do():
@@ -73,15 +73,15 @@ def test_randomized_responses_add_up_as_binomials_do():
     p, q = (stats.binom.pmf(counts, times, share) for share in (right, 1 - right))
     exact = np.maximum(p - math.exp(epsilon) * q, 0).sum()
     release = PureRelease(mechanism="uniform_rr", level=level)
-    assert composing.delta({release: times}, LEARNER, epsilon) == pytest.approx(exact, rel=1e-2)
-    assert composing.epsilon({release: times}, LEARNER, 0.0) == pytest.approx(times * level)
+    assert sum_of_releases.delta({release: times}, LEARNER, epsilon) == pytest.approx(exact, rel=1e-2)
+    assert sum_of_releases.epsilon({release: times}, LEARNER, 0.0) == pytest.approx(times * level)
 
 
 def test_different_releases_cost_less_than_the_sum_and_more_than_each():
     labels = LabelRounds(clusters=(Members(size=100, flip_probability=0.03),))
     steps = NoisySteps(noise_multiplier=2.0, sampling_probability=0.01, steps=100)
     each = [release.epsilon(LEARNER, 1e-4) for release in (labels, steps)]
-    both = composing.epsilon({labels: 1, steps: 1}, LEARNER, 1e-4)
+    both = sum_of_releases.epsilon({labels: 1, steps: 1}, LEARNER, 1e-4)
     assert max(each) < both < sum(each)
 
 
@@ -132,9 +132,9 @@ def test_rounds_with_losses_are_not_repeated():
 
 
 def test_nothing_released_has_no_loss_distribution():
-    assert composing.epsilon({}, LEARNER, 1e-5) == composing.delta({}, LEARNER, 1.0) == 0.0
+    assert sum_of_releases.epsilon({}, LEARNER, 1e-5) == sum_of_releases.delta({}, LEARNER, 1.0) == 0.0
     with pytest.raises(UnsupportedComposition, match="nothing was released"):
-        composing.losses({}, LEARNER)
+        sum_of_releases.losses({}, LEARNER)
 
 
 def test_more_classes_have_the_bound_of_their_cluster():

@@ -5,8 +5,8 @@ import json
 import pytest
 from contracts.own_table_mistakes import MISTAKES, NAMED, complaint, write_all
 
+from p2p_labeldp.api.comparing import READS
 from p2p_labeldp.cli import main
-from p2p_labeldp.studies.comparing import READS
 
 
 @pytest.fixture

@@ -77,7 +77,7 @@ def test_a_peer_accepts_an_earlier_roster_unless_its_true_epsilon_is_above_the_p
 def test_a_round_with_earlier_rosters_states_their_true_epsilon_and_verifies(tmp_path):
     done = experiment.run(config.load("breast-cancer"), engine="population", seed=0)
     with claimed(tmp_path / "run") as directory:
-        experiment.keep(done, directory)
+        experiment.save_run(done, directory)
     said = texts(tmp_path / "run")["epsilons"]
     assert said.startswith("at most 1.0146")
     assert "above the target 1" in said

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.studies.measuring.row import from_line
+from p2p_labeldp.api.measuring.row import from_line
 
 STORED = Path(__file__).parent / "stored-a86ebb7" / "measure" / "measure.jsonl"
 

@@ -13,6 +13,7 @@ from protocol.little_round import roster as signed_roster
 from updates.protocol.little_run import MANIFEST as FEDERATION
 
 from p2p_labeldp import config, events
+from p2p_labeldp.api.measuring import row
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_request, verify_response
 from p2p_labeldp.engines import interface
 from p2p_labeldp.engines.processes import supervisor
@@ -25,7 +26,6 @@ from p2p_labeldp.protocol.summing import counts, lists
 from p2p_labeldp.protocol.summing.adder import Adder, Step
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.statement import content, evidence_checks
-from p2p_labeldp.studies.measuring import row
 from p2p_labeldp.updates.engines.interface import TrainedModel
 from p2p_labeldp.updates.protocol import manifest as federation
 

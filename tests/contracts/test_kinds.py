@@ -23,6 +23,7 @@ from p2p_labeldp import (
     release_labels,
     simulate,
 )
+from p2p_labeldp.api import measuring, own_mechanism
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError
 from p2p_labeldp.mechanisms import kinds
@@ -30,7 +31,6 @@ from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 from p2p_labeldp.results import central_mechanisms
-from p2p_labeldp.studies import measuring, own_mechanism
 
 pytestmark = [
     pytest.mark.filterwarnings("ignore::p2p_labeldp.errors.PrivacyWarning"),
@@ -122,7 +122,7 @@ def _mine(tmp_path, monkeypatch):
     (tmp_path / "work").mkdir()
     (tmp_path / "work" / "mine.py").write_text(MINE)
     monkeypatch.chdir(tmp_path / "work")
-    monkeypatch.setattr("p2p_labeldp.studies.measuring.one_size.ACCURACY_ROUNDS", 1)
+    monkeypatch.setattr("p2p_labeldp.api.measuring.one_size.ACCURACY_ROUNDS", 1)
 
 
 def printed(capsys, *words, status=0):
@@ -319,7 +319,7 @@ def test_a_users_mechanism_gets_copies_and_only_its_labels_come_out():
 
 
 def test_a_pickled_mechanism_needs_no_file(tmp_path):
-    question = measuring.Question(config=config.load("breast-cancer"), mechanism="mine.py:Mine", trials=10)
+    question = measuring.MeasureSettings(config=config.load("breast-cancer"), mechanism="mine.py:Mine", trials=10)
     sent = pickle.dumps((own_mechanism.kind_of("mine.py:Mine"), question))
     (tmp_path / "work" / "mine.py").unlink()
     own_mechanism._module.cache_clear()

@@ -12,11 +12,11 @@ from free_ports import free_ports
 
 import p2p_labeldp
 from p2p_labeldp import config
+from p2p_labeldp.api import comparing, own_mechanism
+from p2p_labeldp.api.measuring import MeasureSettings, saved_rows, sweep
 from p2p_labeldp.engines import tasks
 from p2p_labeldp.engines.fault_simulation import search
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.studies import comparing, own_mechanism
-from p2p_labeldp.studies.measuring import Question, saved_rows, sweep
 
 distributed = pytest.importorskip("distributed")
 pytestmark = pytest.mark.processes
@@ -64,7 +64,7 @@ def rows(folder, question, sizes, **options):
 
 def test_rows_are_those_of_a_local_run_although_a_worker_is_killed_with_its_tasks(cluster, tmp_path):
     address, (doomed, _) = cluster
-    question = Question(config=FLIPPING, trials=200, accuracy=False, steps=0)
+    question = MeasureSettings(config=FLIPPING, trials=200, accuracy=False, steps=0)
     doomed.send_signal(signal.SIGSTOP)  # so it keeps the tasks that it gets
     found = rows(tmp_path / "a", question, [3, 5, 8, 13], dask=address, on_row=lambda _: doomed.kill())
     assert found == rows(tmp_path / "b", question, [3, 5, 8, 13])
@@ -72,7 +72,7 @@ def test_rows_are_those_of_a_local_run_although_a_worker_is_killed_with_its_task
 
 
 def test_a_worker_runs_rounds_of_real_processes(cluster, tmp_path):
-    question = Question(config=FLIPPING, engine="processes", peers=8, accuracy=False)
+    question = MeasureSettings(config=FLIPPING, engine="processes", peers=8, accuracy=False)
     assert rows(tmp_path / "a", question, [4], dask=cluster[0]) == rows(tmp_path / "b", question, [4])
 
 
@@ -84,7 +84,7 @@ def test_workers_in_another_folder_get_the_users_table_and_mechanism(cluster, tm
     options = {"seed": 3, "trials": 2, "kind": own_mechanism.kind_of("mine.py:Mine")}
     assert comparing.compare(own, dask=cluster[0], **options) == comparing.compare(own, **options)
     plain = config.from_mapping({"data": {"name": "breast-cancer"}})
-    question = Question(config=plain, mechanism="mine.py:Mine", trials=50, accuracy=False)
+    question = MeasureSettings(config=plain, mechanism="mine.py:Mine", trials=50, accuracy=False)
     assert rows(tmp_path / "a", question, [4], dask=cluster[0]) == rows(tmp_path / "b", question, [4])
 
 

@@ -235,7 +235,7 @@ def test_versions_name_the_package_and_its_libraries():
 # -- the virtual engine in place of processes -------------------------------------------------------------------------
 
 
-class Watched(experiment.Silence):
+class Watched(experiment.NoProgress):
     def __init__(self):
         self.told = []
 

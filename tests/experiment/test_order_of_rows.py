@@ -106,7 +106,7 @@ def test_every_order_gives_the_same_saved_files(in_each_order, monkeypatch, sett
         assert main(["report", "out", "--out", "page.html"]) == 0
         return files | {"page": Path("page.html").read_bytes()}
 
-    monkeypatch.setattr(experiment, "keep", without_times)
+    monkeypatch.setattr(experiment, "save_run", without_times)
     assert_equal(in_each_order(run))
 
 

@@ -81,7 +81,7 @@ def test_the_labels_of_feature_sums_are_drawn_from_the_risks(table):
 @pytest.mark.parametrize("name", erm.MODELS)
 def test_saved_model_python_and_verdict_flag_the_same_rows(table, name, tmp_path):
     done = run(table, "resampling", name, peers=1500)
-    experiment.keep(done, RunDirectory(tmp_path))
+    experiment.save_run(done, RunDirectory(tmp_path))
     saved, split = saved_model.load(tmp_path), experiment.split_of(done.config, seed=0, table=table)
     scores = saved.scores(split.test_features)
     assert np.allclose(scores, done.model.predict_proba(split.test_features))
@@ -126,7 +126,7 @@ def test_other_true_training_labels_change_no_saved_file_if_the_output_is_fixed(
         done.result.seconds.clear()
         folder = tmp_path / str(len(files))
         folder.mkdir()
-        experiment.keep(done, RunDirectory(folder))
+        experiment.save_run(done, RunDirectory(folder))
         files.append({path.name: path.read_bytes() for path in folder.iterdir()})
     assert "model.npz" in files[0]
     assert files[0] == files[1]
@@ -173,7 +173,7 @@ def test_compare_has_the_auc_of_each_mechanism():
 @pytest.mark.parametrize("features", [np.ones((6, 2)), np.arange(12.0).reshape(6, 2)])
 def test_few_or_uninformative_reports_give_finite_risks(table, name, flip, labels, features):
     clusters = np.repeat([0, 5], 3)
-    noisy = run_round.Noisy(
+    noisy = run_round.NoisyReports(
         peers=range(6), clusters=clusters, features=features, labels=np.array(labels), flips={0: flip, 5: flip}
     )
     model = training.fit_reports(noisy, name, label_space=table.label_space)

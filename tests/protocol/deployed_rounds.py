@@ -111,5 +111,5 @@ class Round:
         seen = [one for one in self.network.facts if one.peer == "learner" or isinstance(one, Listed | Accepted)]
         run = learn_from_sites(settings, reading, found, seen, keys=LEARNER, sent=TrafficCount(), relay=False, notes=[])
         with claimed(path) as directory:
-            experiment.keep(run, directory)
+            experiment.save_run(run, directory)
         return path

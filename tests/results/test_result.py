@@ -16,7 +16,7 @@ from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import (
     Accuracy,
     ClusterResult,
-    Noisy,
+    NoisyReports,
     ReportedLabel,
     Result,
     ViewResult,
@@ -42,7 +42,7 @@ RESULT = Result(
     seed=None,
     versions={"python": "3.11.0"},
 )
-NOISY = Noisy(
+NOISY = NoisyReports(
     peers=[0, 2],
     clusters=np.array([0, 0]),
     features=np.array([[0.1, 1e-300], [-3.0, 2 / 3]]),

@@ -10,7 +10,7 @@ from p2p_labeldp.data.user_tables.column_readings import NumberColumn, TableRead
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.learning import erm
 from p2p_labeldp.results import saved_model
-from p2p_labeldp.results.result import Noisy
+from p2p_labeldp.results.result import NoisyReports
 from p2p_labeldp.results.spreadsheet_text import as_text
 
 FEATURES = np.random.default_rng(5).normal(size=(300, 4)) * [1, 10, 0.1, 1] + [0, 50, 0, 3]
@@ -21,7 +21,7 @@ def saved(directory, name, *, classes=("a", "b", "c"), reported=None):
     labels = (FEATURES[:, 0] > 0).astype(int) + (len(classes) > 2) * (FEATURES[:, 1] > 55)
     labels = labels if reported is None else np.full(len(labels), reported)
     model = erm.fit(name, FEATURES, labels, label_space=LabelSpace(classes=classes), seed=1)
-    noisy = Noisy(peers=range(300), clusters=np.zeros(300, dtype=np.int64), features=FEATURES, labels=labels)
+    noisy = NoisyReports(peers=range(300), clusters=np.zeros(300, dtype=np.int64), features=FEATURES, labels=labels)
     reading = TableReading(label="y", classes=classes, columns=tuple(NumberColumn(name=f"x{i}") for i in range(4)))
     for file, content in saved_model.files(model, noisy, reading).items():
         (directory / file).write_bytes(content if isinstance(content, bytes) else content.encode())

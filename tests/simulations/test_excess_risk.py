@@ -9,7 +9,7 @@ import pytest
 import excess_risk as study
 import heterogeneity
 from excess_risk import CELLS, CLUSTER, EVERY_MARGIN, PEERS, TRUE, UNIFORM, Row, Setting, World
-from frame import RESULTS, read_rows, read_table
+from lib.frame import RESULTS, read_rows, read_table
 
 TABLE = RESULTS / "excess_risk.csv"
 RUNS = 12

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 import figure1
-import figure1_curves as curves
-import figure1_data as data
+from lib import figure1_curves as curves
+from lib import figure1_data as data
 from p2p_labeldp.accounting import planning
 
 BUDGET = figure1.Plan().budget

@@ -7,8 +7,8 @@ import pytest
 
 import figure1
 from figure1 import CLUSTERS, LAST_PANEL, LEADS, Plan, Shape
-from figure1_curves import BOXES, CURVES
-from frame import RESULTS, read_table
+from lib.figure1_curves import BOXES, CURVES
+from lib.frame import RESULTS, read_table
 
 PLAN = Plan()
 DOCUMENT = Path(__file__).parents[2] / "docs" / "benchmarks.md"

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from finished import Finished, finish
+from lib.finished import Finished, finish
 
 SETTINGS = {"seed": 1, "levels": (0.5, 1.0)}
 
@@ -85,7 +85,7 @@ def test_progress_and_cpu_time_are_printed(path, capsys):
 
 @pytest.mark.processes
 def test_two_processes_give_the_same_results_as_one(path):
-    from figure1_curves import FlipCell, flips
+    from lib.figure1_curves import FlipCell, flips
 
     cells = [FlipCell(epsilon=epsilon, num_classes=10, sizes=(2, 5)) for epsilon in (1.0, 2.0)]
     found = []

@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass
 
 import pytest
 
-from frame import RESULTS, Study, legend_below, read_rows, read_table
+from lib.frame import RESULTS, Study, legend_below, read_rows, read_table
 
 
 def study(tmp_path, *, quick: bool = False) -> Study:

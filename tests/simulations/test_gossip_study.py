@@ -10,8 +10,8 @@ from dataclasses import replace
 import pytest
 
 import gossip_study as study
-from frame import RESULTS, read_rows
 from gossip_study import CLAIMED, SEEDS, Cell, Run, World
+from lib.frame import RESULTS, read_rows
 
 
 @pytest.fixture(scope="module")

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 import hardness as study
-from frame import RESULTS, read_rows
 from hardness import CHEAT, CLUSTER, PEERS, TRUE, UNIFORM, K, Row, Task
+from lib.frame import RESULTS, read_rows
 
 ONE_MEMBER = Task(panel="m = 1, r = 1", present=1, members=1, epsilon=2.0)
 SMALL = Task(panel="m = 4, r = 1", present=4, members=1, epsilon=1.0)

@@ -7,12 +7,12 @@ import numpy as np
 import pytest
 from scipy.special import expit
 
-import labels_or_updates_contest as contest
-import labels_or_updates_pipelines as pipelines
-from frame import RESULTS, read_rows, read_table
-from labels_or_updates_contest import EPSILONS, MATES, METHODS, OWN, TRUSTED, UPDATES, Row
-from labels_or_updates_people import SLOPE, World, bayes_accuracy, exact_accuracy, generator
-from labels_or_updates_pipelines import BINARY, PLANS
+from lib import labels_or_updates_contest as contest
+from lib import labels_or_updates_pipelines as pipelines
+from lib.frame import RESULTS, read_rows, read_table
+from lib.labels_or_updates_contest import EPSILONS, MATES, METHODS, OWN, TRUSTED, UPDATES, Row
+from lib.labels_or_updates_people import SLOPE, World, bayes_accuracy, exact_accuracy, generator
+from lib.labels_or_updates_pipelines import BINARY, PLANS
 from p2p_labeldp.learning import erm
 
 TABLE = RESULTS / "labels_or_updates.csv"

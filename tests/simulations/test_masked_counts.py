@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 import masked_counts as study
-from frame import RESULTS, read_rows
+from lib.frame import RESULTS, read_rows
 from masked_counts import CLUSTERS, EPSILONS, Row
 
 TABLE = RESULTS / "masked_counts.csv"

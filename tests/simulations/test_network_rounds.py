@@ -10,10 +10,10 @@ import pytest
 
 import cifar_cnn
 import mnist_cnn
-import network_study as study
-from frame import RESULTS, Study, read_rows, read_table
-from network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Curve, Data, Plan
-from network_table import Claims, Row, failures, header, of_curve
+from lib import network_study as study
+from lib.frame import RESULTS, Study, read_rows, read_table
+from lib.network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Curve, Data, Plan
+from lib.network_table import Claims, Row, failures, header, of_curve
 from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
 from p2p_labeldp.updates.models.networks import Network
 

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 import private_logistic as study
-import private_logistic_theory as theory
-from frame import RESULTS, read_rows, read_table
+from lib import private_logistic_theory as theory
+from lib.frame import RESULTS, read_rows, read_table
 from private_logistic import DIMENSION, EXACT, MLE, MOMENTS, PEOPLE, PLAIN, PREDICTED, Pass, Row
 
 TABLE = RESULTS / "private_logistic.csv"

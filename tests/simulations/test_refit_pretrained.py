@@ -8,19 +8,17 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-import refit_images
 import refit_pretrained as study
-import refit_table
-import refit_words
-from frame import RESULTS, Study, read_rows, read_table
-from last_layer import LastLayer
-from network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Data, run_curve
+from lib import refit_images, refit_table, refit_words
+from lib.frame import RESULTS, Study, read_rows, read_table
+from lib.last_layer import LastLayer
+from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Data, run_curve
+from lib.refit_table import MIDDLE, SWEPT, Row, cohorts, of
+from lib.refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PARAMETERS, PLAN, UNTRAINED, WORDS, WORDS_COHORT, Task
 from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
 from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 from p2p_labeldp.updates.models.networks import MNIST
 from p2p_labeldp.updates.models.regression import MultinomialRegression
-from refit_table import MIDDLE, SWEPT, Row, cohorts, of
-from refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PARAMETERS, PLAN, UNTRAINED, WORDS, WORDS_COHORT, Task
 
 TABLE = RESULTS / "refit_pretrained.csv"
 TINY_BOOK = {1001: ["the", "cat", "sat", "on", "the", "mat", "and", "the", "dog", "sat", "on", "the", "cat"] * 30}

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import solver as study
-from frame import RESULTS, read_rows, read_table
+from lib.frame import RESULTS, read_rows, read_table
 from p2p_labeldp.learning.corrected_loss import minimise, soft_targets
 from solver import LBFGS, OWN_SAGA, SAGA, STANDARDISED, Problem, Row
 

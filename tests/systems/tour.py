@@ -24,6 +24,7 @@ from sites.small import Small, described, on_own_clock
 
 import p2p_labeldp
 from p2p_labeldp import config, durable_files, experiment
+from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli.app import COMMANDS, main
 from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.engines.processes import parent_death
@@ -31,7 +32,6 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network import store
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.sites import codes, invitation
-from p2p_labeldp.studies.measuring import saved_rows
 
 SYSTEM = os.environ.get("STAND_IN", sys.platform)
 SMALL = "--set data.peers=12 --set clusters.count=1 --set clusters.minimum_size=12"

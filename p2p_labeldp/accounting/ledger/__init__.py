@@ -3,7 +3,7 @@
 - ``releases``: kinds of releases, with their guarantee against every adversary
 - ``label_rounds``: rounds of flipped labels
 - ``history``: which label was in which releases
-- ``composing``: epsilon and delta of several releases together
+- ``sum_of_releases``: epsilon and delta of several releases together
 - ``privacy_profile``: delta over epsilon as an array, and as a privacy loss distribution
 - ``dp_events``: events of dp-accounting as releases, and back
 """

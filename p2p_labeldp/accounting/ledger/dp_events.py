@@ -9,8 +9,8 @@ from __future__ import annotations
 import math
 from typing import Any
 
-from p2p_labeldp.accounting.ledger.composing import Counts
 from p2p_labeldp.accounting.ledger.releases import UNIFORM_RR, NoisySteps, PureRelease, Release
+from p2p_labeldp.accounting.ledger.sum_of_releases import Counts
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.errors import UnsupportedComposition
 

@@ -11,7 +11,7 @@ from typing import TypeAlias
 
 import msgspec
 
-from p2p_labeldp.accounting.ledger import composing
+from p2p_labeldp.accounting.ledger import sum_of_releases
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, Release, UpdateRounds
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
@@ -69,11 +69,11 @@ class History:
 
     def epsilon(self, view: str, delta: float) -> float:
         """Returns epsilon at ``delta`` over all releases, for the label with the largest privacy loss."""
-        return max(composing.epsilon(counts, view, delta) for counts in self.worst_counts)
+        return max(sum_of_releases.epsilon(counts, view, delta) for counts in self.worst_counts)
 
     def delta(self, view: str, epsilon: float) -> float:
         """Returns delta at ``epsilon`` over all releases, for the label with the largest privacy loss."""
-        return max(composing.delta(counts, view, epsilon) for counts in self.worst_counts)
+        return max(sum_of_releases.delta(counts, view, epsilon) for counts in self.worst_counts)
 
     @property
     def default_delta(self) -> float | None:
@@ -90,7 +90,7 @@ class History:
     @cached_property
     def worst_counts(self) -> list[Counter[Release]]:
         """Number of releases of each kind, for each label that could have the largest epsilon."""
-        kinds = composing.kinds(self.releases)
+        kinds = sum_of_releases.kinds(self.releases)
         counts = {frozenset(Counter(kinds[index] for index in subset).items()) for subset in self.subsets}
         candidates: list[Counter[Release]] = [Counter(dict(count)) for count in counts]
         return [candidate for candidate in candidates if not any(candidate < other for other in candidates)]

@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from p2p_labeldp.results.statement.check_result import Check, Status
 from p2p_labeldp.results.statement.content import Engine
-from p2p_labeldp.results.statement.creation import Basis, files
+from p2p_labeldp.results.statement.creation import StatementInputs, files
 from p2p_labeldp.results.statement.verification import Verification, verify
 
-__all__ = ["Basis", "Check", "Engine", "Status", "Verification", "files", "verify"]
+__all__ = ["StatementInputs", "Check", "Engine", "Status", "Verification", "files", "verify"]

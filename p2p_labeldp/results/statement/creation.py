@@ -14,7 +14,7 @@ from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.protocol.round_outcome import CollectedRoster, Evidence
 from p2p_labeldp.results.masked_rounds import group_of
-from p2p_labeldp.results.result import Noisy, Result
+from p2p_labeldp.results.result import NoisyReports, Result
 from p2p_labeldp.results.statement import content, evidence_checks
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
 
@@ -31,7 +31,7 @@ EARLIER_UNSIGNED = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Basis:
+class StatementInputs:
     """Data that is needed, besides a run's result, to write its ``guarantee.json``.
 
     Args:
@@ -54,8 +54,8 @@ def files(
     *,
     result: Result,
     config: Config,
-    noisy: Noisy,
-    basis: Basis,
+    noisy: NoisyReports,
+    basis: StatementInputs,
     model: Mapping[str, str | bytes] | None = None,
 ) -> dict[str, str]:
     """Returns the texts of ``guarantee.json`` and, if there is evidence, of ``evidence.json``, by file name.
@@ -81,7 +81,7 @@ def files(
     return made
 
 
-def state(facts: str, *, result: Result, config: Config, noisy: Noisy, basis: Basis) -> Statement:
+def state(facts: str, *, result: Result, config: Config, noisy: NoisyReports, basis: StatementInputs) -> Statement:
     """Returns the unsigned statement of a run's guarantee. The arguments are those of :func:`files`."""
     evidence, keys = basis.evidence, basis.keys
     digests = {} if evidence is None else {cluster: _digest(envelope) for cluster, envelope in evidence.rosters}

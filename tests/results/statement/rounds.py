@@ -11,13 +11,13 @@ from p2p_labeldp import config
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Listed
-from p2p_labeldp.experiment.running import Run, _Shareable, keep, versions
+from p2p_labeldp.experiment.run_experiment import Run, _Shareable, save_run, versions
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
 from p2p_labeldp.results import round_guarantees
-from p2p_labeldp.results.result import Accuracy, Noisy, Result, count_outcomes
+from p2p_labeldp.results.result import Accuracy, NoisyReports, Result, count_outcomes
 from p2p_labeldp.results.run_directory import claimed
-from p2p_labeldp.results.statement import Basis, Engine, content
+from p2p_labeldp.results.statement import Engine, StatementInputs, content
 from p2p_labeldp.results.statement.evidence_checks import from_file
 
 CONFIG = config.from_mapping({"data": {"name": "digits"}, "mechanism": {"flip_probability": 0.1}})
@@ -50,7 +50,7 @@ def kept_of(scene, engine):
     else:
         facts = _Shareable(facts)
         outcomes = count_outcomes(facts, len(scene.study))
-    noisy = Noisy(
+    noisy = NoisyReports(
         peers=[report.peer for report in found.reports],
         clusters=np.array([report.cluster for report in found.reports], dtype=np.int64),
         features=np.array([report.features for report in found.reports]).reshape(len(found.reports), 2),
@@ -70,7 +70,7 @@ def kept_of(scene, engine):
         seed=None,
         versions=versions(),
     )
-    basis = Basis(
+    basis = StatementInputs(
         engine=engine,
         num_classes=2,
         rosters=found.rosters,
@@ -83,7 +83,7 @@ def kept_of(scene, engine):
 def write(run, path):
     """Saves a run and returns its directory."""
     with claimed(path) as directory:
-        keep(run, directory)
+        save_run(run, directory)
     return path
 
 

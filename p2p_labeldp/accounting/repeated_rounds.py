@@ -1,0 +1,168 @@
+"""Composition of several rounds with fresh flips of the same labels, using Google's dp-accounting.
+
+Fresh flips make the rounds independent given the labels, so their privacy losses add up. Rounds that reuse the flips
+are not independent: they count as one round with more reports (see ``reports`` in ``cluster``).
+
+True labels are the same in every round, so ``branch_and_bound`` searches for the number of ones among them that
+maximises the composed loss. It bounds a whole range of such numbers by one dominating pair of distributions, which
+still dominates after composition (Zhu, Dong, Wang 2022, theorem on dominating pairs). The small probability that this
+bound fails is added to delta once per round.
+
+dp-accounting rounds losses up to a grid. This module avoids two of its pitfalls:
+``from_two_probability_mass_functions`` assumes a symmetric pair by default and then under-reports, and it accepts
+masses that do not sum to one. Composing truncates, so that eps(delta) is infinite for delta below about 1e-15; basic
+composition is used there.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from p2p_labeldp.accounting.distributions import branch_and_bound
+from p2p_labeldp.accounting.distributions.binomial import Floats
+from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
+from p2p_labeldp.accounting.distributions.exact_loss import loss_at_delta
+from p2p_labeldp.accounting.distributions.hockey_stick import Pair
+from p2p_labeldp.accounting.distributions.lower_tail import TAIL, Mixture, mixture_pair
+from p2p_labeldp.accounting.ledger import privacy_profile
+from p2p_labeldp.accounting.ledger.sum_of_releases import CONVOLUTION_ERROR
+from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip
+from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
+from p2p_labeldp.mechanisms.randomized_response import local_epsilon
+
+if TYPE_CHECKING:
+    from dp_accounting.pld.privacy_loss_distribution import (
+        PrivacyLossDistribution,
+    )
+
+INTERVAL = 1e-4  # step of the loss grid for eps of order 1; proportionally finer for smaller losses
+MAX_LOSS = 3000.0  # total over all rounds; the loss grid then takes a gigabyte
+MANY_ROUNDS = 200  # from here on, one bound for all true labels is composed: faster, but epsilon is about 1% larger
+
+
+def fresh_rounds_epsilon(
+    *,
+    cluster_size: int,
+    flip_probability: float,
+    rounds: int,
+    delta: float,
+    reports: int | None = None,
+) -> float:
+    """Returns the smallest eps at ``delta`` for R rounds with fresh flips and draws, for the worst labels, rounded up.
+
+    Args:
+        cluster_size: Number of members, s.
+        flip_probability: Probability that a label is flipped, the same in every round.
+        rounds: Number of rounds, R.
+        delta: Delta of all rounds together.
+        reports: Number of reports in each round. Default: the cluster size.
+
+    Raises:
+        ConfigurationError: An argument is out of range, or so many rounds that their losses would not fit in memory.
+    """
+    cluster = Cluster(
+        pool=check_count(cluster_size, "cluster_size"),
+        reports=check_count(cluster_size if reports is None else reports, "reports"),
+        flip_probability=check_flip(flip_probability),
+    )
+    count, target = check_count(rounds, "rounds"), check_delta(delta)
+    single = loss_at_delta(cluster, target).epsilon
+    if count == 1 or single == math.inf:
+        return single
+    basic = count * loss_at_delta(cluster, target / count).epsilon  # at delta/R each: basic composition
+    if target < 1e-13 or basic == 0:
+        return basic
+    local = local_epsilon(cluster.flip_probability)
+    if count * local > MAX_LOSS:
+        raise ConfigurationError(
+            f"{count} given; at this flip probability, at most {int(MAX_LOSS / local)} rounds with fresh flips"
+            " can be accounted for",
+            field="rounds",
+        )
+    if count >= MANY_ROUNDS or not privacy_profile.is_affordable(cluster):
+        one_round = privacy_profile.losses(privacy_profile.of_cluster(cluster))
+        remaining = target - count * CONVOLUTION_ERROR
+        if remaining <= 0:
+            return basic
+        return min(basic, float(one_round.self_compose(count).get_epsilon_for_delta(remaining)))
+    interval = min(INTERVAL, INTERVAL * basic)
+
+    def evaluate(low: int, high: int, fine: bool, floor: float) -> tuple[float, int]:
+        if fine:
+            return math.inf, 0  # there is no finer bound, so have the block split
+        mixture, exceeded = cluster.block(low, high, TAIL)
+        losses = _losses(mixture_pair(mixture), interval)
+        return float(losses.self_compose(count).get_epsilon_for_delta(target - count * exceeded)), 1
+
+    worst = branch_and_bound.worst_count(cluster.pool, evaluate, lambda best: 1e-4 * best)
+    return min(basic, worst.value)
+
+
+def loss_distribution(
+    *, cluster_size: int, flip_probability: float, ones: int, reports: int | None = None, interval: float = INTERVAL
+) -> PrivacyLossDistribution:
+    """Returns the privacy loss distribution of one round with given true labels, for composition in dp-accounting.
+
+    Args:
+        cluster_size: Number of members, s.
+        flip_probability: Probability f that a label is flipped.
+        ones: k, the number of ones among the labels of the s - 1 other members.
+        reports: Number of reports, r. Default: the cluster size.
+        interval: Spacing of the grid to which privacy losses are rounded up.
+
+    Raises:
+        UnsupportedComposition: ``ones`` is not between 0 and s - 1.
+    """
+    size = check_count(cluster_size, "cluster_size")
+    if not 0 <= ones < size:
+        raise UnsupportedComposition(
+            f"ones={ones} given; the number of other members with label 1 must be 0 to {size - 1}"
+        )
+    pair = mixture_pair(
+        Mixture(
+            ones=ones,
+            zeros=size - 1 - ones,
+            uniform=0,
+            reports=check_count(size if reports is None else reports, "reports"),
+            flip_probability=check_flip(flip_probability),
+        )
+    )
+    from dp_accounting.pld import privacy_loss_distribution as pld
+
+    return pld.from_two_probability_mass_functions(
+        _log_masses(pair.right, pair.omitted),
+        _log_masses(pair.left, pair.omitted),
+        value_discretization_interval=interval,
+        symmetric=False,
+    )
+
+
+def _log_masses(distribution: Floats, omitted: float) -> dict[Any, float]:
+    """Returns the log probability of each outcome.
+
+    The truncated mass becomes an extra outcome with infinite loss, so that the probabilities sum to 1.
+    """
+    masses: dict[Any, float] = {t: math.log(mass) for t, mass in enumerate(distribution) if mass > 0}
+    missing = max(1.0 - float(distribution.sum()), omitted)
+    if missing > 0:
+        masses[id(distribution)] = math.log(missing)
+    return masses
+
+
+def _losses(pair: Pair, interval: float) -> Any:
+    """Returns dp-accounting's distribution of ln(left/right) under ``left``, losses rounded up."""
+    from dp_accounting.pld import pld_pmf
+
+    support = pair.left > 0
+    left, right = pair.left[support], pair.right[support]
+    with np.errstate(divide="ignore"):
+        losses = np.log(left) - np.log(right)
+    infinite = ~np.isfinite(losses)
+    steps = np.ceil(losses[~infinite] / interval).astype(np.int64)
+    masses: dict[int, float] = {}
+    for step, mass in zip(steps.tolist(), left[~infinite].tolist(), strict=True):
+        masses[step] = masses.get(step, 0.0) + mass
+    return pld_pmf.create_pmf(masses, interval, float(left[infinite].sum()) + pair.omitted, True)

@@ -1,0 +1,419 @@
+"""``Accountant``: adds up the privacy loss of all releases of the same labels."""
+
+from __future__ import annotations
+
+import os
+import reprlib
+import threading
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from numbers import Real
+from typing import TYPE_CHECKING, Any, TypeAlias, overload
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp._version import __version__
+from p2p_labeldp.accounting import planning, targets
+from p2p_labeldp.accounting.ledger import dp_events, sum_of_releases
+from p2p_labeldp.accounting.ledger.history import AnyRelease, History
+from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
+from p2p_labeldp.accounting.ledger.releases import (
+    EVERYBODY,
+    LEARNER,
+    NoisySteps,
+    PureRelease,
+    UpdateRounds,
+    colluders_of,
+)
+from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
+from p2p_labeldp.api.arguments import own_errors
+from p2p_labeldp.api.frames import frame_of
+from p2p_labeldp.api.saved_account import SavedAccount
+from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
+from p2p_labeldp.reports.rounding import digits_up, places_up
+
+if TYPE_CHECKING:
+    import pandas as pd
+    from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
+
+Floats: TypeAlias = npt.NDArray[np.float64]
+USUAL_DELTA = 1e-5
+"""Delta at which epsilon is shown if no release has clusters, whose size would give the default 1/s^2."""
+LARGEST_SHOWN = 10.0
+"""Largest epsilon on the axis of a plot."""
+
+
+class Accountant:
+    """Adds up the privacy loss of several releases of the same labels.
+
+    Neighbouring data sets differ in one label. Each adversary has an account of its own, chosen by ``view``:
+    ``learner`` (alone), ``learner+1`` (with one member; other numbers are possible), ``learner+all`` (with all members)
+    and ``models`` (sees published models only). All releases count as releases of the same labels unless ``peers`` says
+    whose labels they are. With ``peers``, each label is charged only for the releases that include it.
+
+    An accountant is shared, never copied: ``sklearn.base.clone`` and ``copy`` return the same object. Another process
+    can only get a copy. That copy refuses to record releases, because the original would miss them.
+
+    Args:
+        budget: Largest epsilon against the learner, and its delta. A release that would exceed it is refused.
+
+    Raises:
+        ConfigurationError: The budget is not a pair of an epsilon and a delta.
+    """
+
+    def __init__(self, *, budget: tuple[float, float] | None = None) -> None:
+        if budget is not None:
+            if _numbers(budget, "budget").shape != (2,):
+                raise ConfigurationError(
+                    f"{budget} given; (epsilon, delta) is needed, (2.0, 1e-5) for example", field="budget"
+                )
+            budget = check_target(budget[0], "budget"), check_delta(budget[1], "budget")
+        self._budget = budget
+        self._history = History()
+        self._seeded = False
+        self._process: int | None = os.getpid()  # the only process that can record; None in an unpickled copy
+        self._lock = threading.RLock()
+
+    @own_errors
+    def labels(
+        self,
+        *,
+        cluster_size: int | Sequence[int],
+        epsilon: float | None = None,
+        flip_probability: float | None = None,
+        num_classes: int = 2,
+        tolerated_loss: float | None = None,
+        rounds: int = 1,
+        fresh: bool = True,
+        peers: Iterable[Hashable] | None = None,
+    ) -> None:
+        """Records rounds in which peers exchange flipped labels.
+
+        Args:
+            cluster_size: Size of the cluster, or of each of several disjoint clusters.
+            epsilon: Target against the learner at delta = 1/s^2 for cluster size s. It sets the flip probability.
+            flip_probability: The flip probability, in place of ``epsilon``.
+            num_classes: Number of classes.
+            tolerated_loss: Share of members that may fail to answer; None if all answer.
+            rounds: Number of rounds that report the same flipped labels.
+            fresh: Whether new flips were drawn. False adds rounds to the last release of labels.
+            peers: Ids of the labels' owners. Default: the same owners in all releases.
+
+        Raises:
+            ConfigurationError: A value is out of range, or not exactly one of epsilon and flip_probability is given.
+            UnsupportedComposition: Flips are reused, but not those of the last release of labels.
+            BudgetExhausted: The release would exceed the budget.
+            PrivacyError: This accountant is a copy in another process.
+        """
+        if (epsilon is None) == (flip_probability is None):
+            raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
+        clusters = []
+        for given in cluster_size if isinstance(cluster_size, Iterable) else [cluster_size]:
+            size = check_count(given, "cluster_size")
+            holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
+            flip = flip_probability
+            if epsilon is not None:
+                flip = targets.plan(
+                    cluster_size=size, target_epsilon=epsilon, num_classes=num_classes, tolerated_loss=tolerated_loss
+                ).flip_probability
+            assert flip is not None
+            clusters.append(Members(size=size, flip_probability=flip, holding_minimum=holding))
+        release = LabelRounds(clusters=tuple(clusters), num_classes=num_classes, rounds=rounds, target_epsilon=epsilon)
+        if fresh:
+            self.record(release, peers=peers)
+        elif peers is not None:
+            raise ConfigurationError(
+                "given with fresh=False, which reuses the peers of the last release; leave this argument out",
+                field="peers",
+            )
+        else:
+            self._change(lambda history: history.with_same_flips(release))
+
+    @own_errors
+    def dp_sgd(
+        self,
+        *,
+        noise_multiplier: float,
+        sampling_probability: float,
+        steps: int,
+        peers: Iterable[Hashable] | None = None,
+    ) -> None:
+        """Records a model that a trusted trainer made from the true labels by DP-SGD.
+
+        Args:
+            noise_multiplier: Standard deviation of the noise, divided by the clipping norm.
+            sampling_probability: Probability with which each example is in a batch.
+            steps: Number of batches.
+            peers: Ids of the labels' owners. Default: the same owners in all releases.
+
+        Raises:
+            ConfigurationError: A value is out of range.
+            BudgetExhausted: The release would exceed the budget.
+            PrivacyError: This accountant is a copy in another process.
+        """
+        release = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=steps)
+        self.record(release, peers=peers)
+
+    @own_errors
+    def updates(
+        self,
+        *,
+        noise_multiplier: float,
+        sampling_probability: float,
+        rounds: int,
+        report_epsilon: float,
+        reports: int | None = None,
+        peers: Iterable[Hashable] | None = None,
+    ) -> None:
+        """Records rounds of private model updates, as ``federate`` runs them.
+
+        Args:
+            noise_multiplier: Standard deviation of the noise on the sum of reports, divided by their largest norm.
+            sampling_probability: Probability with which each peer takes part in a round.
+            rounds: Number of rounds.
+            report_epsilon: Local epsilon of one report, direction and magnitude together.
+            reports: Largest number of reports of a peer. Default: one in each round.
+            peers: Ids of the labels' owners. Default: the same owners in all releases.
+
+        Raises:
+            ConfigurationError: A value is out of range.
+            BudgetExhausted: The release would exceed the budget.
+            PrivacyError: This accountant is a copy in another process.
+        """
+        models = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=rounds)
+        reports = rounds if reports is None else reports
+        self.record(UpdateRounds(models=models, report_epsilon=report_epsilon, reports=reports), peers=peers)
+
+    def compose(self, event: Any, count: int = 1) -> None:
+        """Records a ``DpEvent`` of dp-accounting.
+
+        Args:
+            event: A Gaussian, Laplace or RandomizedResponse event, PoissonSampled of a Gaussian one, or a Composed or
+                SelfComposed event of these. Noise multipliers have the same meaning as in dp-accounting. The
+                neighbouring relation is its ``REPLACE_ONE``: one example is exchanged for another.
+            count: Number of times that the event is composed.
+
+        Raises:
+            UnsupportedComposition: The event has another type.
+            BudgetExhausted: The release would exceed the budget.
+            PrivacyError: This accountant is a copy in another process.
+        """
+        self.record(*dp_events.releases_of(event, count))
+
+    def record(self, *releases: AnyRelease, peers: Iterable[Hashable] | None = None, seeded: bool = False) -> None:
+        """Records releases of the same labels, all of them or none.
+
+        Args:
+            releases: Descriptions of the releases, such as ``LabelRounds`` or ``NoisySteps``.
+            peers: Ids of the labels' owners. Default: the same owners in all releases.
+            seeded: Whether the random values come from a known seed.
+
+        Raises:
+            BudgetExhausted: The releases would exceed the budget.
+            PrivacyError: This accountant is a copy in another process.
+        """
+        self._change(lambda history: history.with_releases(releases, peers), seeded=seeded)
+
+    @overload
+    def epsilon(self, delta: float | None = None, *, view: str = LEARNER) -> float: ...
+    @overload
+    def epsilon(self, delta: Sequence[float] | Floats, *, view: str = LEARNER) -> Floats: ...
+    def epsilon(self, delta: float | Sequence[float] | Floats | None = None, *, view: str = LEARNER) -> float | Floats:
+        """Returns the epsilon of all releases together, at one delta or at several.
+
+        Args:
+            delta: One delta or an array of deltas, at least 0 and below 1. Default: 1/s^2 of the smallest cluster.
+            view: The adversary: ``learner``, ``learner+N`` (with N members), ``learner+all`` or ``models``.
+
+        Raises:
+            ConfigurationError: A delta is out of range, the adversary is unknown, or delta is missing and no labels
+                were released in clusters.
+        """
+        at = self._history.default_delta if delta is None else delta
+        if at is None:
+            raise ConfigurationError("missing; a number above 0 and below 1 is needed, 1e-5 for example", field="delta")
+        colluders_of(view)
+        return _each(at, "delta", lambda value: self._history.epsilon(view, value))
+
+    @overload
+    def delta(self, epsilon: float, *, view: str = LEARNER) -> float: ...
+    @overload
+    def delta(self, epsilon: Sequence[float] | Floats, *, view: str = LEARNER) -> Floats: ...
+    def delta(self, epsilon: float | Sequence[float] | Floats, *, view: str = LEARNER) -> float | Floats:
+        """Returns the delta of all releases together, at one epsilon or at several.
+
+        Args:
+            epsilon: One epsilon or an array of epsilons, at least 0.
+            view: The adversary: ``learner``, ``learner+N`` (with N members), ``learner+all`` or ``models``.
+
+        Raises:
+            ConfigurationError: An epsilon is out of range, or the adversary is unknown.
+        """
+        colluders_of(view)
+        return _each(epsilon, "epsilon", lambda value: self._history.delta(view, value))
+
+    @property
+    def parts(self) -> tuple[AnyRelease, ...]:
+        """All recorded releases, oldest first."""
+        return self._history.releases
+
+    @property
+    def kind(self) -> str:
+        """``exact`` if epsilon against the learner is exact, else ``bound``; ``claimed`` with a user's mechanism."""
+        if _claims(self.parts):
+            return "claimed"
+        accounts = self._history.worst_counts
+        exact = all(account.total() <= 1 and all(one.is_exact(LEARNER) for one in account) for account in accounts)
+        return "exact" if exact else "bound"
+
+    def frame(self) -> pd.DataFrame:
+        """Returns a data frame with a row for each release: what it was, and its own epsilon against the learner."""
+        delta = self._history.default_delta or USUAL_DELTA
+        return frame_of(
+            {
+                "release": release.describe(),
+                "epsilon": release.epsilon(LEARNER, delta),
+                "delta": delta,
+                "local_epsilon": release.epsilon(EVERYBODY, 0.0),
+                "kind": "claimed" if _claims([release]) else "exact" if release.is_exact(LEARNER) else "bound",
+            }
+            for release in self.parts
+        )
+
+    def plot(self, *, views: Sequence[str] = (LEARNER, EVERYBODY), ax: Any = None) -> Any:
+        """Plots delta against epsilon, one line for each adversary.
+
+        Args:
+            views: The adversaries.
+            ax: Axes of matplotlib to draw on. Default: new ones.
+
+        Returns:
+            The axes.
+
+        Raises:
+            ConfigurationError: An adversary is unknown.
+        """
+        from p2p_labeldp.reports import plots
+
+        largest = max(self.epsilon(USUAL_DELTA, view=view) for view in views)
+        epsilons = np.linspace(0.0, min(max(1.0, largest), LARGEST_SHOWN), 50)
+        deltas = {view: self.delta(epsilons, view=view).tolist() for view in views}
+        return plots.privacy_profiles(epsilons.tolist(), deltas, axes=ax)
+
+    def to_pld(self, *, view: str = LEARNER) -> PrivacyLossDistribution:
+        """Returns the privacy loss distribution of all releases, to compose with others in dp-accounting.
+
+        Raises:
+            UnsupportedComposition: Nothing was released.
+        """
+        return sum_of_releases.losses(self._history.largest_counts, view)
+
+    def to_event(self) -> Any:
+        """The releases as a ``ComposedDpEvent`` of dp-accounting, for neighbours that differ by ``REPLACE_ONE``.
+
+        Raises:
+            UnsupportedComposition: dp-accounting has no event for a release; use ``to_pld``.
+        """
+        return dp_events.event_of(self._history.largest_counts)
+
+    def to_json(self) -> str:
+        """Returns the releases and the budget, without any label or peer id."""
+        saved = SavedAccount(
+            version=__version__,
+            releases=self.parts,
+            together=tuple(sorted(self._history.subsets)),
+            seeded=self._seeded,
+            budget=self._budget,
+        )
+        return saved.to_json()
+
+    @classmethod
+    def from_json(cls, text: str | bytes) -> Accountant:
+        """Restores an account that ``to_json`` saved.
+
+        Peer ids are not saved, so later releases are charged to all earlier labels.
+
+        Raises:
+            ConfigurationError: The text is not an account.
+        """
+        saved = SavedAccount.from_json(text)
+        found = cls(budget=saved.budget)
+        found._history, found._seeded = History(releases=saved.releases, unnamed=saved.together), saved.seeded
+        return found
+
+    def __repr__(self) -> str:
+        if not self.parts:
+            return "Accountant: nothing was released"
+        count, most = len(self.parts), max(map(len, self._history.subsets))
+        text = f"Accountant: {count} release{'s' * (count > 1)}"
+        if most < count:
+            text += f", each label in at most {most}"
+        delta = self._history.default_delta or USUAL_DELTA
+        text += f"; epsilon {places_up(self.epsilon(delta))} at delta {digits_up(delta)} against the learner"
+        if any(isinstance(release, PureRelease) and release.curator for release in self.parts):
+            text += "; no local epsilon: a trusted curator sees the true labels"
+        else:
+            text += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
+        text += "".join(f"\nEpsilon is {claim}." for claim in _claims(self.parts))
+        if self._seeded:
+            text += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."
+        if self._process != os.getpid():
+            text += "\nThis copy from another process records nothing."
+        return text
+
+    def __sklearn_clone__(self) -> Accountant:
+        return self
+
+    def __copy__(self) -> Accountant:
+        return self
+
+    def __deepcopy__(self, _memo: dict[int, Any]) -> Accountant:
+        return self
+
+    def __reduce__(self) -> tuple[Callable[[str], Accountant], tuple[str]]:
+        return _copied, (self.to_json(),)
+
+    def _change(self, changed: Callable[[History], History], *, seeded: bool = False) -> None:
+        """Applies ``changed`` to the history of releases. Raises instead if the result would exceed the budget."""
+        if self._process != os.getpid():
+            raise PrivacyError(
+                "this accountant is a copy in another process, and the original would miss its releases; use n_jobs=1,"
+                " joblib.parallel_config('threading'), or a new Accountant()"
+            )
+        with self._lock:
+            history = changed(self._history)
+            if self._budget is not None:
+                largest, delta = self._budget
+                if claims := _claims(history.releases):
+                    raise BudgetExhausted(f"epsilon is {claims[0]}, so it fits no budget; nothing was released")
+                if (spent := history.epsilon(LEARNER, delta)) > largest:
+                    raise BudgetExhausted(
+                        f"epsilon would be {spent:.4g} at delta {delta:g}, above the budget of {largest:g}; nothing was"
+                        " released"
+                    )
+            self._history = history
+            self._seeded |= seeded
+
+
+def _claims(releases: Iterable[AnyRelease]) -> list[str]:
+    return sorted({release.claim for release in releases if isinstance(release, PureRelease) and release.claim})
+
+
+def _copied(text: str) -> Accountant:
+    accountant = Accountant.from_json(text)
+    accountant._process = None
+    return accountant
+
+
+def _numbers(values: object, name: str) -> Floats:
+    found = np.asarray(values, dtype=object)
+    if not all(isinstance(value, Real) and not isinstance(value, bool) for value in found.flat):
+        raise ConfigurationError(f"{reprlib.repr(values)} given; all values must be numbers", field=name)
+    return found.astype(np.float64)
+
+
+def _each(values: object, name: str, of: Callable[[float], float]) -> float | Floats:
+    """Applies ``of`` to a number, or to each element of an array."""
+    numbers = _numbers(values, name)
+    found = [of(float(value)) for value in numbers.flat]
+    return np.array(found).reshape(numbers.shape) if numbers.ndim else found[0]

@@ -1,0 +1,231 @@
+"""``audit``: epsilon as measured on rounds that really ran, and a check of the implementation."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Mapping
+from dataclasses import asdict, dataclass
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from p2p_labeldp import config, randomness
+from p2p_labeldp.api import own_mechanism
+from p2p_labeldp.api.arguments import Default, check_audited_rounds, conditions_of, own_errors
+from p2p_labeldp.api.frames import Tabular, frame_of
+from p2p_labeldp.api.measuring import stated_audit
+from p2p_labeldp.api.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, audit_cluster, counting, silent
+from p2p_labeldp.auditing import audit as audits
+from p2p_labeldp.auditing import contract
+from p2p_labeldp.auditing.conformance import SIGNIFICANCE
+from p2p_labeldp.auditing.mechanism import measured_epsilon
+from p2p_labeldp.auditing.umbrella import STEPS, check_steps
+from p2p_labeldp.engines import peer_source, population_source
+from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment import check_engine
+from p2p_labeldp.mechanisms import kinds, masked_counts
+from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
+from p2p_labeldp.reports import measurements
+from p2p_labeldp.results import central_mechanisms
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_TRIALS = Default(100_000)
+_FLIP = 0.1
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class AuditResult(Tabular):
+    """Result of an audit.
+
+    Args:
+        epsilon_lower: Lower bound on epsilon at ``delta``, which holds with the stated confidence.
+        confidence: Confidence of the lower bound, and of the interval.
+        delta: Delta of the lower bound.
+        verdict: ``pass`` or ``fail``: whether the rounds have the distribution and epsilon that they should have.
+        conformance: P-value of each test.
+        threshold: P-value below which a test fails.
+        failed: Names of the tests that failed.
+        contract: For a user's mechanism, the result for each requirement that ``auditing.contract`` checks.
+        epsilon: Exact epsilon of resampling at ``delta``, or the epsilon that another mechanism states.
+        epsilon_measured: Estimate of epsilon; not a guarantee. This field and the following are those of ``Row``.
+    """
+
+    epsilon_lower: float
+    confidence: float
+    delta: float
+    verdict: str
+    conformance: dict[str, float]
+    threshold: float
+    failed: tuple[str, ...]
+    contract: dict[str, Any] | None = None
+    epsilon: float | None = None
+    epsilon_measured: float | None = None
+    epsilon_measured_low: float | None = None
+    epsilon_measured_high: float | None = None
+    method: str | None = None
+    steps: int = 0
+    attack: str | None = None
+    no_interval: str | None = "an interval needs resampling with two classes and a flip probability"
+    claim: str | None = None
+
+    def frame(self) -> pd.DataFrame:
+        """Returns a data frame with a row for each test."""
+        return frame_of(
+            {"test": name, "p_value": value, "failed": name in self.failed} for name, value in self.conformance.items()
+        )
+
+    def __repr__(self) -> str:
+        failed = f": {', '.join(self.failed)}" if self.failed else ""
+        parts = measurements.audit_lines(asdict(self)) | {"verdict": self.verdict + failed}
+        lines = (("measured", "method"), ("exact", "stated", "proved"), ("verdict", "finding"))
+        return "\n".join("; ".join(f"{name} {parts[name]}" for name in line if name in parts) for line in lines)
+
+
+@own_errors
+def audit(
+    *,
+    cluster_size: int = 64,
+    trials: int = _TRIALS,
+    flip_probability: float | None = None,
+    delta: float | None = None,
+    confidence: float = 0.99,
+    seed: int = 0,
+    engine: str = "population",
+    peers: int | None = None,
+    mechanism: str | object | None = None,
+    on_rounds: Callable[[int], None] = population_source.unwatched,
+    on_round: Callable[[int, int], None] = peer_source.unwatched,
+    epsilon: float | None = None,
+    honest: int | None = None,
+    clock: str = "simulated",
+    conditions: Mapping[str, float] | None = None,
+    steps: int = STEPS,
+    progress: Callable[[str], None] = silent,
+) -> AuditResult:
+    """Runs many rounds of one cluster, measures epsilon, and tests the distribution of the reports.
+
+    Args:
+        cluster_size: Number of members s, 1 to 20,000.
+        trials: Number of plain rounds, 2 to 10^8. With real peers the default is those of one round. A
+            mechanism with ``release`` runs as often on each data set, by default 20,000 times.
+        flip_probability: Probability that a member flips its label. Default: 0.1, or that of ``mechanism``.
+        delta: Delta of the lower bound. Default: 1/s^2.
+        confidence: Confidence of the lower bound, and of the interval.
+        seed: Seed of all random choices.
+        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
+        peers: Number of peers in each round of ``virtual`` or ``processes``. Default: 256.
+        mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
+            It needs ``release``, or ``classes`` and ``sample(labels, rng)``.
+        on_rounds: Progress callback of the population engine. Gets the number of rounds since its last call.
+        on_round: Called before each round of the other engines, with its number and the number of rounds.
+        epsilon: Target epsilon of a mechanism with ``release``. Default: 1.
+        honest: For ``masked_counts``, the number of honest members whose noise is in the sum. Default: the smallest
+            number for which the guarantee holds.
+        clock: ``simulated`` or ``real``, for the engine ``processes``.
+        conditions: ``message_loss`` and ``delay`` on the virtual engine, as in a configuration.
+        steps: Length of umbrella sampling; 0 turns it off.
+        progress: Gets the state of the work as text, very often.
+
+    Raises:
+        ConfigurationError: A value is out of range, or the mechanism cannot be used.
+    """
+    check_audited_rounds(cluster_size, trials)
+    check_engine(engine)
+    check_steps(steps)
+    chosen = own_mechanism.audited(kinds.RESAMPLING if mechanism is None else mechanism)
+    kind = chosen if isinstance(chosen, kinds.Kind) and chosen.key != kinds.RESAMPLING else None
+    if trials is _TRIALS and kind not in (None, masked_counts.KIND):
+        trials = stated_audit.TRIALS
+    trials = LEAST_TRIALS_OF_PEERS if trials is _TRIALS and engine != "population" else int(trials)
+    randomness.check_seed(seed)
+    simulated = conditions_of(conditions or {})
+    if engine != "virtual":
+        simulated.refuse()
+    if simulated.leaving:
+        raise ConfigurationError("given, but an audit needs whole clusters; remove the key", field="conditions.leaving")
+    at: dict[str, Any] = {"delta": delta, "confidence": confidence}
+    if honest is not None and kind != masked_counts.KIND:
+        raise ConfigurationError(f"{honest} given; only the mechanism masked_counts takes it", field="honest")
+    if kind is not None:
+        if engine != "population" or flip_probability is not None or peers is not None:
+            raise ConfigurationError(f"{mechanism} takes no engine, peers or flip probability", field="mechanism")
+        classes = getattr(own_mechanism.Code.of(mechanism).found, "num_classes", 2) if kind.key == kinds.OWN else 2
+        settings = config.Mechanism(target_epsilon=1.0 if epsilon is None else float(epsilon))
+        created = central_mechanisms.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
+        at |= {"size": cluster_size, "trials": trials, "seed": seed, "progress": progress, "on_rounds": on_rounds}
+        return _audited(stated_audit.audit_stated(created, honest=honest, **at) | {"claim": kind.claim})
+    if epsilon is not None:
+        raise ConfigurationError(f"{epsilon} given; this mechanism takes only a flip probability", field="epsilon")
+    drawn = counting(trials, progress, on_rounds)
+    resampling: Callable[..., Any] = functools.partial(
+        audit_cluster, size=cluster_size, trials=trials, steps=steps, seed=seed, drawn=drawn, progress=progress, **at
+    )
+    if isinstance(chosen, own_mechanism.Code):
+        if engine != "population":
+            raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")
+        return _of_mechanism(chosen, cluster_size, trials, flip_probability, seed, at, resampling)
+    flip = _FLIP if flip_probability is None else check_flip_probability(flip_probability)
+    if engine == "population":
+        if peers is not None:
+            raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
+        return _audited(resampling(None, flip=flip)[1])
+    network = NetworkSource(
+        engine=engine,
+        cluster_size=cluster_size,
+        flip_probability=flip,
+        seed=seed,
+        peers=PEERS if peers is None else peers,
+        playing=on_round,
+        clock=clock,
+        conditions=simulated,
+    )
+    return _audited(resampling(network, flip=flip)[1])
+
+
+def _of_mechanism(
+    code: own_mechanism.Code,
+    cluster_size: int,
+    trials: int,
+    flip: float | None,
+    seed: int,
+    at: dict[str, Any],
+    resampling: Callable[..., Any],
+) -> AuditResult:
+    """Runs the basic checks on a user's mechanism, then audits it, as resampling if it has a flip probability."""
+    with own_mechanism.blaming(code):
+        own = own_mechanism.load(code, flip_probability=flip)
+        claimed = getattr(own, "flip_probability", None)
+        if flip is not None and claimed != flip:
+            raise ConfigurationError(
+                f"{flip} given, but the flip probability of {code} is {claimed}", field="flip_probability"
+            )
+        checked = contract.check(
+            own,
+            cluster_size=cluster_size,
+            seed=seed,
+            trials=min(trials, 100_000),
+            rows=max(2, min(2_000, audits.SHOWN_LABELS // cluster_size)),
+        )
+        record: dict[str, Any] = {"conformance": {}, "threshold": SIGNIFICANCE, "failed": [], "verdict": "pass"}
+        if "outputs" in checked.broken:  # nothing can be counted
+            record |= {"epsilon_lower": 0.0, "confidence": at["confidence"], "delta": at["delta"] or 0.0}
+        elif own_mechanism.flips(own):
+            record |= resampling(own, flip=claimed)[1]
+        else:
+            delta = getattr(own, "delta", 0.0) if at["delta"] is None else at["delta"]
+            rng, record["epsilon"] = np.random.default_rng([seed, 6]), getattr(own, "epsilon", None)
+            bound = measured_epsilon(
+                own, cluster_size=cluster_size, trials=trials, rng=rng, delta=delta, confidence=at["confidence"]
+            )
+            record |= {name: getattr(bound, name) for name in ("epsilon_lower", "confidence", "delta")}
+    if checked.broken:
+        record |= {"verdict": "fail", "failed": sorted({*record["failed"], *checked.broken})}
+    return _audited({**record, "contract": checked.clauses, "claim": kinds.CLAIMED.format(code.name)})
+
+
+def _audited(record: dict[str, Any]) -> AuditResult:
+    wanted = {name: record[name] for name in AuditResult.__dataclass_fields__ if name in record}
+    return AuditResult(**{**wanted, "failed": tuple(record["failed"])})

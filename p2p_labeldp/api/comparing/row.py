@@ -1,0 +1,104 @@
+"""Results of a comparison, one row for each mechanism."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass
+from typing import TYPE_CHECKING, Any
+
+from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
+from p2p_labeldp.api.frames import Tabular, frame_of
+from p2p_labeldp.mechanisms.kinds import OWN
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+READS = (
+    "this comparison reads the true labels, of every row and many times over: do it only with data you may look at, and"
+    " publish neither these accuracies nor what you chose by them as if they were private"
+)
+"""Warnings that belong to every comparison."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Compared:
+    """Accuracy and guarantee of one mechanism in a comparison.
+
+    Args:
+        key: Machine-readable identifier of the mechanism.
+        name: Name to display.
+        accuracy: Mean accuracy on held-out rows over the trials.
+        low: Lower end of its confidence interval.
+        high: Upper end.
+        accuracies: Accuracy in each trial.
+        epsilon: Upper bound, in the worst cluster of the worst trial; infinite without privacy.
+        delta: Delta at which ``epsilon`` holds.
+        neighbours: How two neighbouring tables differ.
+        against: Adversary that ``epsilon`` holds against.
+        local_epsilon: Epsilon against all other parties together; infinite if one sees the true labels.
+        trusted: Party that sees the true labels.
+        releases: Output of the mechanism.
+        guarantee: The guarantee as a sentence.
+        auc: Mean AUC on held-out rows; None unless there are two classes.
+    """
+
+    key: str
+    name: str
+    accuracy: float
+    low: float
+    high: float
+    accuracies: tuple[float, ...]
+    epsilon: float
+    delta: float
+    neighbours: str
+    against: str
+    local_epsilon: float
+    trusted: str
+    releases: str
+    guarantee: str
+    auc: float | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class Comparison(Tabular):
+    """Results of comparing all mechanisms on the same data at the same epsilon.
+
+    Args:
+        rows: Result of each mechanism: resampling first, the baselines without privacy last.
+        epsilon: Target epsilon of each mechanism.
+        trained_on: Number of training rows in a trial.
+        held_out: Number of held-out rows in a trial.
+        classes: Names of the classes.
+        cluster_sizes: Smallest and largest cluster size of all trials.
+        trials: Number of trials.
+        seed: Seed of the first trial; None for randomness of the operating system.
+        model: Name of the model that is trained on released labels.
+        left_out: Mechanisms that cannot run on these data, each with the reason.
+    """
+
+    rows: tuple[Compared, ...]
+    epsilon: float
+    trained_on: int
+    held_out: int
+    classes: tuple[str, ...]
+    cluster_sizes: tuple[int, int]
+    trials: int
+    seed: int | None
+    model: str
+    left_out: tuple[str, ...] = ()
+
+    def frame(self) -> pd.DataFrame:
+        """Returns a data frame with a row for each mechanism."""
+        return frame_of(asdict(row) for row in self.rows)
+
+    def __repr__(self) -> str:
+        best = max((row for row in self.rows[:-2] if row.key != OWN), key=lambda row: row.auc or row.accuracy)
+        name, value = ("accuracy", best.accuracy) if best.auc is None else ("AUC", best.auc)
+        return (
+            f"{len(self.rows)} mechanisms at epsilon {self.epsilon:g}, {self.trials} trials; see frame()\n"
+            f"highest {name} with proved privacy: {value:.3f}, {best.name}, which trusts {best.trusted}"
+        )
+
+
+def plain(found: Comparison) -> dict[str, Any]:
+    """Returns the comparison as a dictionary for JSON output. Infinities are still floats."""
+    return {"warning": READS, "confidence": CONFIDENCE, **asdict(found)}

@@ -1,0 +1,203 @@
+"""A scikit-learn classifier that learns from privately released labels."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Hashable, Iterable, Sequence
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+from sklearn.base import BaseEstimator, ClassifierMixin, clone
+from sklearn.dummy import DummyClassifier
+from sklearn.exceptions import ConvergenceWarning
+from sklearn.linear_model import LogisticRegression
+from sklearn.pipeline import make_pipeline
+from sklearn.preprocessing import StandardScaler
+from sklearn.utils.metaestimators import available_if
+from sklearn.utils.multiclass import check_classification_targets
+from sklearn.utils.validation import check_is_fitted, validate_data
+
+from p2p_labeldp.accounting.ledger.releases import EVERYBODY, LEARNER
+from p2p_labeldp.api import array_warnings
+from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.released_labels import release_labels
+from p2p_labeldp.api.seeds import Seed
+from p2p_labeldp.learning.erm import LOGISTIC_C, l2_penalty
+
+_SEEDED = (
+    "random_state is set, so this fit has no privacy, whatever epsilon_ says: the seed gives every flip, and a saved"
+    " classifier contains it; use random_state=None for labels that need protection"
+)
+
+
+def _has_probabilities(model: LabelDPClassifier) -> bool:
+    inner = getattr(model, "estimator_", model.estimator)
+    return inner is None or hasattr(inner, "predict_proba")
+
+
+class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  # scikit-learn has no types
+    """Trains any classifier on labels that are released with label differential privacy.
+
+    Every row is a peer. Features are public, labels are private. **Each fit releases the labels again.** Clones share
+    one accountant, so ``accountant_`` also counts the fits of pipelines, ``cross_val_score`` and ``GridSearchCV``. To
+    try many models at the price of one release, use ``release_labels``.
+
+    **The account does not cover stratified splits.** With ``cv=5`` or ``stratify=y``, scikit-learn chooses the rows of
+    a fit by their true labels, and the fitted model shows which rows it got. Use ``cv=KFold(5)``. The order of the rows
+    is public too. ``fit`` gives the warnings of ``release_labels``, and one for a ``random_state``.
+
+    Args:
+        estimator: The classifier to train. Default: logistic regression on standardised features.
+        epsilon: Target of each fit against the learner, at delta = 1/s^2 for a cluster of s rows.
+        mechanism: Key of the mechanism that randomizes the labels, or your own class; see ``release_labels``.
+        classes: The label space. Default: the values in ``y``, which makes public that they occur.
+        clusters: Number of public clusters of the features. Default: a number that suits the number of rows.
+        minimum_size: Clusters with fewer rows are merged.
+        tolerated_loss: Share of a cluster that may fail to answer in a deployment. A larger share needs more noise.
+        accountant: Records the releases. Default: a new one, shared by all clones.
+        random_state: None uses randomness of the operating system. With a seed, the fit is repeatable and not private.
+
+    After ``fit``: ``classes_``, ``estimator_``, ``labels_`` (as released), ``clusters_``, ``flip_probability_``,
+    ``epsilon_``, ``delta_`` and ``local_epsilon_`` (of this fit), ``accountant_`` (of all fits), ``n_features_in_`` and
+    ``feature_names_in_``.
+    """
+
+    def __init__(
+        self,
+        estimator: Any = None,
+        *,
+        epsilon: float = 1.0,
+        mechanism: str | object = "resampling",
+        classes: Sequence[Any] | None = None,
+        clusters: int | None = None,
+        minimum_size: int = 20,
+        tolerated_loss: float = 0.0,
+        accountant: Accountant | None = None,
+        random_state: Seed = None,
+    ) -> None:
+        self.estimator = estimator
+        self.epsilon = epsilon
+        self.mechanism = mechanism
+        self.classes = classes
+        self.clusters = clusters
+        self.minimum_size = minimum_size
+        self.tolerated_loss = tolerated_loss
+        self.accountant = accountant
+        self.random_state = random_state
+
+    @property
+    def accountant_(self) -> Accountant:
+        """Account of all fits of this classifier and of its clones."""
+        if self.accountant is not None:
+            return self.accountant
+        if "_shared_accountant" not in vars(self):
+            self._shared_accountant = Accountant()
+        return self._shared_accountant
+
+    def fit(
+        self, X: Any, y: Any, groups: npt.ArrayLike | None = None, peers: Iterable[Hashable] | None = None
+    ) -> LabelDPClassifier:
+        """Releases the labels and trains on them. No row is held out.
+
+        Args:
+            X: Public features, shape (n, d), finite numbers.
+            y: Private labels, shape (n,).
+            groups: Public cluster of each row, shape (n,). Default: clusters of the features.
+            peers: Ids of the labels' owners, shape (n,). With ids, each label is charged only for the fits that use it.
+
+        Raises:
+            ValueError: The data fail scikit-learn's input validation.
+            ConfigurationError: A parameter is out of range.
+            BudgetExhausted: The accountant's budget does not allow another fit.
+        """
+        frame = X if hasattr(X, "columns") else None  # warnings name its columns
+        nullable = getattr(getattr(y, "dtype", None), "numpy_dtype", None)  # pandas' Int64 would become float
+        X, y = validate_data(self, X, y, ensure_min_samples=2)
+        y = y if nullable is None else y.astype(nullable)
+        check_classification_targets(y)
+        if self.classes is None and np.unique(y).size == 1:
+            raise ValueError("y has 1 class; 2 or more are needed, or name them with classes=[...]")
+        if self.random_state is not None:
+            array_warnings.warn([_SEEDED])
+        released = release_labels(
+            X if frame is None else frame,
+            y,
+            epsilon=self.epsilon,
+            mechanism=self.mechanism,
+            classes=self.classes,
+            groups=groups,
+            clusters=self.clusters,
+            minimum_size=self.minimum_size,
+            tolerated_loss=self.tolerated_loss,
+            accountant=self.accountant_,
+            peers=peers,
+            random_state=self.random_state,
+        )
+        self.classes_ = released.classes
+        self.labels_ = released.y
+        self.clusters_ = released.cluster
+        self.flip_probability_ = released.flip_probability
+        self.delta_ = released.delta
+        self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
+        self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore", ConvergenceWarning)  # noise can stop a solver early
+            self._fit_inner(X, None if self.estimator is None else frame, released.y)
+        return self
+
+    def predict(self, X: Any) -> npt.NDArray[Any]:
+        """Returns the most probable class of each row, in the dtype of the labels that were given to ``fit``."""
+        check_is_fitted(self)
+        predictions: npt.NDArray[Any] = self.estimator_.predict(self._checked(X))
+        return predictions
+
+    @available_if(_has_probabilities)  # type: ignore[untyped-decorator]  # scikit-learn has no types
+    def predict_proba(self, X: Any) -> npt.NDArray[np.float64]:
+        """Returns class probabilities of the noisy label, not the true label: shape (n, K), ordered as ``classes_``."""
+        check_is_fitted(self)
+        known = self.estimator_.predict_proba(self._checked(X))
+        probabilities = np.zeros((len(known), len(self.classes_)))
+        probabilities[:, np.searchsorted(self.classes_, self.estimator_.classes_)] = known
+        return probabilities
+
+    def score(self, X: Any, y: Any, sample_weight: Any = None) -> float:
+        """Returns the accuracy on true labels. It reads them, so the result is not private."""
+        accuracy: float = super().score(X, y, sample_weight)
+        return accuracy
+
+    def __sklearn_clone__(self) -> LabelDPClassifier:
+        copy: LabelDPClassifier = super().__sklearn_clone__()
+        if self.accountant is None:
+            copy._shared_accountant = self.accountant_
+        return copy
+
+    def __getstate__(self) -> dict[str, Any]:
+        """Creates the accountant before the classifier is copied, so that the copy does not start its own."""
+        return {**super().__getstate__(), **({} if self.accountant else {"_shared_accountant": self.accountant_})}
+
+    def __sklearn_tags__(self) -> Any:
+        tags = super().__sklearn_tags__()
+        tags.classifier_tags.poor_score = True  # on the few rows of scikit-learn's checks
+        return tags
+
+    def _fit_inner(self, array: Any, frame: Any, labels: npt.NDArray[Any]) -> None:
+        """Gives the inner classifier the frame, so that it can select columns by name. Some can only index an array."""
+        self._takes_frames = frame is not None
+        try:
+            self.estimator_ = self._untrained(labels).fit(array if frame is None else frame, labels)
+        except Exception:  # each library of frames has its own error for an index
+            if frame is None:
+                raise
+            self._fit_inner(array, None, labels)
+
+    def _checked(self, X: Any) -> Any:
+        array = validate_data(self, X, reset=False)
+        return X if getattr(self, "_takes_frames", False) else array
+
+    def _untrained(self, labels: npt.NDArray[Any]) -> Any:
+        if (labels == labels[0]).all():
+            return DummyClassifier(strategy="most_frequent")  # others need two classes
+        if self.estimator is None:
+            return make_pipeline(StandardScaler(), LogisticRegression(**l2_penalty(LOGISTIC_C), max_iter=1000))
+        return clone(self.estimator)

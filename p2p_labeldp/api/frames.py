@@ -1,0 +1,84 @@
+"""Converts results to pandas data frames, and data frames to features. pandas is optional."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+import numpy.typing as npt
+from msgspec.structs import replace
+
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from p2p_labeldp.data.user_tables import TableReading
+
+
+def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
+    """Returns a frame with a row for each mapping.
+
+    Raises:
+        ConfigurationError: pandas is not installed.
+    """
+    try:
+        import pandas as pd
+    except ImportError as exc:
+        raise ConfigurationError("pandas is not installed; pip install 'p2p-labeldp[pandas]'", field="frame") from exc
+    return pd.DataFrame.from_records(list(rows))
+
+
+class Tabular:
+    """A result that a notebook shows as a table. Each subclass defines ``frame``."""
+
+    __slots__ = ()
+
+    def frame(self) -> pd.DataFrame:
+        """Returns the result as a pandas data frame."""
+        raise NotImplementedError  # abstract; each subclass has its own columns
+
+    def _repr_html_(self) -> str | None:
+        try:
+            html: str = self.frame().to_html(index=False, max_rows=20)
+        except ConfigurationError:
+            return None  # without pandas the text is shown
+        return html
+
+
+def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float64]:
+    """Converts ``X`` to an array. A data frame is read like the training frame; columns are found by name.
+
+    Raises:
+        ConfigurationError: A column is missing, or a value is not understood.
+    """
+    if reading is not None and hasattr(X, "columns"):
+        columns = {str(column): column for column in X.columns}
+        encoded = columns.keys() >= set(reading.features) and any(one.name not in columns for one in reading.columns)
+        X = X[[columns[name] for name in reading.features]] if encoded else _read(X, reading)
+    try:
+        found = np.asarray(X, dtype=np.float64)
+    except (TypeError, ValueError) as exc:
+        raise ConfigurationError(f"not all features are numbers: {exc}", field="X") from exc
+    if not np.isfinite(found).all():
+        raise ConfigurationError("a value is missing or infinite; fill it in", field="X")
+    return found
+
+
+def _read(frame: Any, reading: TableReading) -> npt.NDArray[np.float64]:
+    from p2p_labeldp.api import array_warnings
+    from p2p_labeldp.data.user_tables.column_readings import NumberColumn
+    from p2p_labeldp.data.user_tables.table import rows_of
+
+    # A gap stays an error in a column that had none in the training.
+    columns = tuple(
+        replace(column, median=np.nan) if isinstance(column, NumberColumn) and not column.marked else column
+        for column in reading.columns
+    )
+    with renaming_field({"data.csv": "X"}):
+        found = replace(reading, columns=columns).apply(rows_of(frame), decimal=".")
+    if found.problems:
+        raise ConfigurationError(f"{found.problems[0]}; correct or remove these rows", field="X")
+    array_warnings.warn((one.text for one in found.findings if one.kind in ("outside", "fractions")), UserWarning)
+    return found.features

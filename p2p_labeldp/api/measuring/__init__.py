@@ -1,0 +1,18 @@
+"""Computes the guarantee, the measured epsilon and the accuracy for each cluster size.
+
+- ``row``: results and settings for one cluster size
+- ``resampling_audit``: runs the rounds of one cluster and measures its epsilon
+- ``one_size``: measures one cluster size
+- ``saved_rows``: the file from which an interrupted sweep continues
+- ``result_files``: the table and the figure of a sweep
+- ``sweep``: measures many sizes in parallel
+"""
+
+from __future__ import annotations
+
+from p2p_labeldp.api.measuring.one_size import MeasureSettings, measure, planned_flip
+from p2p_labeldp.api.measuring.row import Row
+from p2p_labeldp.api.measuring.saved_rows import SavedRows
+from p2p_labeldp.api.measuring.sweep import check, sweep
+
+__all__ = ["SavedRows", "MeasureSettings", "Row", "check", "measure", "planned_flip", "sweep"]

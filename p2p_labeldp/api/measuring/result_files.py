@@ -1,0 +1,55 @@
+"""The table and the figure of a sweep."""
+
+from __future__ import annotations
+
+import csv
+import math
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from p2p_labeldp.api.measuring.row import Row, plain
+from p2p_labeldp.auditing.estimate import FLIP_RATE
+from p2p_labeldp.reports import plots
+from p2p_labeldp.reports.measurements import percent
+
+
+def write(rows: Sequence[Row], directory: Path) -> None:
+    """Writes ``measure.csv`` and the figure in each format. Each file is written completely or not at all."""
+    partial = directory / ".measure.csv.partial"
+    with partial.open("w", encoding="utf-8", newline="") as file:
+        writer = csv.DictWriter(file, list(plain(rows[0])), lineterminator="\n")
+        writer.writeheader()
+        writer.writerows(plain(row) for row in rows)
+    partial.replace(directory / "measure.csv")
+    plots.save(figure(rows), directory / "measure")
+
+
+def figure(rows: Sequence[Row]) -> Any:
+    """Returns a Matplotlib figure of epsilon and accuracy by cluster size."""
+    computed = ", computed from the flip rate," if any(row.method == FLIP_RATE for row in rows) else ""
+    title = (
+        rf"$\varepsilon$ at $\delta = 1/s^2$ against the learner: exact, and measured{computed}"
+        f" with {percent(rows[0].confidence)} intervals"
+    )
+    bands, first = sorted(map(band, rows), key=lambda one: one.cluster_size), rows[0]
+    if first.flip_probability is None:
+        title = rf"$\varepsilon$ at $\delta = {first.delta:g}$: stated, and {percent(first.confidence)} lower bounds"
+    stated = first.claim or (first.mechanism and f"{first.mechanism}, stated") or "resampling, exact"
+    return plots.bands_against_size(bands, title=title, stated=stated)
+
+
+def band(row: Row) -> plots.Band:
+    """Returns the values of a row that figures show."""
+    low, middle, high = row.epsilon_measured_low, row.epsilon_measured, row.epsilon_measured_high
+    return plots.Band(
+        cluster_size=row.cluster_size,
+        measured=row.epsilon_lower,
+        exact=row.epsilon,
+        shuffle=math.nan if row.shuffle_epsilon is None else row.shuffle_epsilon,
+        local=row.local_epsilon,
+        accuracy=row.accuracy,
+        accuracy_non_private=row.accuracy_non_private,
+        estimate=None if low is None or middle is None or high is None else (low, middle, high),
+        flip_probability=row.flip_probability,
+    )

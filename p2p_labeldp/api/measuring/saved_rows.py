@@ -1,0 +1,85 @@
+"""Appends each finished row to a file of JSON lines, so that an interrupted sweep measures nothing twice.
+
+The file is locked, so only one process uses it at a time. A line that was cut off by a crash is dropped when
+the file is opened again. Rows of other configurations, seeds, numbers of trials or steps, and versions stay in the file
+and are ignored.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from p2p_labeldp import durable_files
+from p2p_labeldp._version import __version__
+from p2p_labeldp.api.measuring.one_size import MeasureSettings
+from p2p_labeldp.api.measuring.row import Row, from_line, to_line
+from p2p_labeldp.config import config_hash
+from p2p_labeldp.errors import ConfigurationError
+
+NAME = "measure.jsonl"
+
+
+class SavedRows:
+    """The open file of saved measurements, with one row per cluster size and settings. ``opened`` creates it."""
+
+    def __init__(self, descriptor: int, rows: list[Row]) -> None:
+        self._descriptor = descriptor
+        self._rows = rows
+
+    def append(self, row: Row) -> None:
+        """Appends the results of one cluster size to the file, and flushes them to disk."""
+        line = to_line(row).encode()
+        written = os.write(self._descriptor, line)
+        if written != len(line):  # a full disk; the rest of the line is dropped when the file is next opened
+            raise OSError(f"{NAME}: {written} of {len(line)} bytes could be written")
+        durable_files.flush(self._descriptor)
+        self._rows.append(row)
+
+    def answers(self, question: MeasureSettings) -> dict[int, Row]:
+        """Returns the rows that were measured with these settings, by cluster size."""
+        wanted = (
+            *question.measured,
+            config_hash(question.config),
+            question.seed,
+            question.confidence,
+            __version__,
+        )
+        return {
+            row.cluster_size: row
+            for row in self._rows
+            if (row.engine, row.peers, row.mechanism, row.config_hash, row.seed, row.confidence, row.version) == wanted
+            and row.trials == question.trials_at(row.cluster_size)
+            and row.steps == (question.steps if row.peers is None else 0)
+        }
+
+
+@contextmanager
+def opened(directory: Path) -> Iterator[SavedRows]:
+    """Opens the file of saved measurements in ``directory``. Creates the directory if it is missing.
+
+    Raises:
+        ConfigurationError: The directory cannot be written, another process uses it, or a saved line is invalid.
+    """
+    try:
+        directory.mkdir(parents=True, exist_ok=True)
+        descriptor = os.open(directory / NAME, os.O_RDWR | os.O_CREAT | os.O_APPEND | durable_files.BINARY, 0o666)
+    except (OSError, ValueError) as exc:
+        reason = exc.strerror if isinstance(exc, OSError) else exc
+        raise ConfigurationError(f"{str(directory)!r} can't be written to: {reason}", field="--out") from exc
+    try:
+        try:
+            durable_files.lock(descriptor)
+        except BlockingIOError as exc:
+            raise ConfigurationError(
+                f"{str(directory)!r} is in use by another measurement; wait, or choose another directory", field="--out"
+            ) from exc
+        content = (directory / NAME).read_bytes()
+        whole = content.rfind(b"\n") + 1
+        rows = [from_line(line) for line in content[:whole].splitlines()]
+        os.ftruncate(descriptor, whole)
+        yield SavedRows(descriptor, rows)
+    finally:
+        os.close(descriptor)

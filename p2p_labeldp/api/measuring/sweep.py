@@ -1,0 +1,77 @@
+"""Measures many cluster sizes, the largest first, in local processes or on a Dask cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import closing
+from functools import partial
+
+from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.api.measuring.one_size import MeasureSettings, measure
+from p2p_labeldp.api.measuring.resampling_audit import silent
+from p2p_labeldp.api.measuring.row import Row
+from p2p_labeldp.api.measuring.saved_rows import SavedRows
+from p2p_labeldp.engines import tasks
+from p2p_labeldp.engines.peer_source import unwatched
+from p2p_labeldp.errors import ConfigurationError
+
+
+def check(question: MeasureSettings, *, sizes: Sequence[int], jobs: int = 1, dask: str | None = None) -> list[int]:
+    """Checks the arguments of ``sweep``, and returns the distinct cluster sizes in increasing order.
+
+    Raises:
+        ConfigurationError: A size or the number of jobs is out of range, or Dask is needed but not installed.
+    """
+    wanted = sorted({question.check_size(size) for size in sizes})
+    if not wanted:
+        raise ConfigurationError("none given; at least one is needed", field="sizes")
+    check_count(jobs, "jobs")
+    if question.engine == "processes" and jobs > 1:
+        raise ConfigurationError(
+            "--engine processes runs one round at a time, because its peers share this machine; leave this option out",
+            field="jobs",
+        )
+    if dask is not None:
+        tasks.import_dask(dask)
+    return wanted
+
+
+def sweep(
+    question: MeasureSettings,
+    *,
+    sizes: Sequence[int],
+    kept: SavedRows,
+    jobs: int = 1,
+    dask: str | None = None,
+    on_row: Callable[[Row], None] = lambda row: None,
+    playing: Callable[[int, int], None] = unwatched,
+    progress: Callable[[str], None] = silent,
+) -> list[Row]:
+    """Measures each cluster size that has no saved result yet. Returns one row per size, smallest first.
+
+    The rows do not depend on ``jobs``, because each size has its own randomness.
+
+    Args:
+        question: Settings of the measurement.
+        sizes: Cluster sizes; one given twice counts once.
+        kept: File of saved rows.
+        jobs: Number of local worker processes. With 1, everything runs in the calling process.
+        dask: Address of a scheduler whose workers measure instead; its workers need this package.
+        on_row: Called with each row as soon as it is measured and saved.
+        playing: Called for each round of real peers that this process runs; see ``measure``.
+        progress: Gets the state of other work in this process; see ``measure``.
+
+    Raises:
+        ConfigurationError: A size or the number of jobs is out of range, or Dask is needed but not installed.
+    """
+    wanted = check(question, sizes=sizes, jobs=jobs, dask=dask)
+    known = kept.answers(question)
+    missing = [size for size in reversed(wanted) if size not in known]  # the longest first: no straggler at the end
+    here = dask is None and min(jobs, len(missing)) <= 1  # the callbacks cannot go to another process
+    work = (lambda size: measure(question, size, playing, progress)) if here else partial(measure, question)
+    with closing(tasks.results(work, missing, jobs=jobs, dask=dask, ordered=False)) as rows:
+        for row in rows:
+            kept.append(row)
+            on_row(row)
+    answers = kept.answers(question)
+    return [answers[size] for size in wanted]

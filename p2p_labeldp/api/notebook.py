@@ -1,0 +1,356 @@
+"""Functions for notebooks: ``account``, ``plan``, ``measure`` and ``compare``; and ``simulate`` from its own module.
+
+They take keywords and return results with a ``frame()``.
+"""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal
+
+import msgspec
+import numpy.typing as npt
+
+from p2p_labeldp.accounting import targets, views
+from p2p_labeldp.accounting.guarantee import Guarantee
+from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
+from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.api import array_warnings, comparing, measuring, own_mechanism
+from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.arguments import Default, overrides_of, own_errors
+from p2p_labeldp.api.chosen_data import chosen_data, with_settings
+from p2p_labeldp.api.comparing import Comparison
+from p2p_labeldp.api.frames import Tabular, frame_of
+from p2p_labeldp.api.measuring import MeasureSettings, Row, result_files, saved_rows
+from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.api.simulation import Engine as Engine
+from p2p_labeldp.api.simulation import Simulated as Simulated
+from p2p_labeldp.api.simulation import simulate as simulate
+from p2p_labeldp.auditing.umbrella import STEPS
+from p2p_labeldp.engines.peer_source import PEERS
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment import own_table
+from p2p_labeldp.reports.rounding import digits_up, places_up
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+SIZES = (8, 16, 32, 64, 128)
+DEFAULT_COALITION = (1,)
+_TRIALS = Default(20_000)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class AccountResult(Tabular):
+    """Guarantees of one cluster.
+
+    Args:
+        guarantees: One for each adversary, the learner alone first.
+        accountant: An accountant that holds these releases, to which further releases can be added.
+    """
+
+    guarantees: tuple[Guarantee, ...]
+    accountant: Accountant | None = None
+
+    @property
+    def epsilon(self) -> float:
+        """Epsilon against the learner alone."""
+        return self.guarantees[0].epsilon
+
+    @property
+    def delta(self) -> float:
+        """Delta of the guarantee against the learner alone."""
+        return self.guarantees[0].delta
+
+    def frame(self) -> pd.DataFrame:
+        """Returns a data frame with a row for each adversary."""
+        return frame_of(asdict(guarantee) for guarantee in self.guarantees)
+
+    def __repr__(self) -> str:
+        others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])
+        return (
+            f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner\n"
+            f"frame() and guarantees also have: {others}"
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PlanResult(Tabular):
+    """Smallest flip probability for one or more targets.
+
+    Args:
+        flip_probability: Probability that a member flips its label.
+        epsilon: Epsilon at ``delta`` against the learner, with the colluding members that were planned for.
+        delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
+        local_epsilon: Epsilon against the learner with all other members.
+        binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
+        holding_minimum: Number of members that must hold an answer before any of them reports; None without a tolerated
+            loss.
+    """
+
+    flip_probability: float
+    epsilon: float
+    delta: float
+    local_epsilon: float
+    binding: str
+    holding_minimum: int | None
+
+    def frame(self) -> pd.DataFrame:
+        """Returns the plan as a data frame with one row."""
+        return frame_of([asdict(self)])
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, repr=False)
+class MeasureResult(Tabular):
+    """Guarantees, measured epsilons and accuracy for several cluster sizes.
+
+    Args:
+        rows: One for each size, in the order of the sizes that were given.
+    """
+
+    rows: tuple[Row, ...]
+
+    def frame(self) -> pd.DataFrame:
+        """Returns a data frame with a row for each size."""
+        return frame_of(msgspec.structs.asdict(row) for row in self.rows)
+
+    def figure(self) -> Any:
+        """Returns the Matplotlib figure that the command ``measure`` saves."""
+        return result_files.figure(self.rows)
+
+    def __repr__(self) -> str:
+        return f"{len(self.rows)} cluster sizes: {', '.join(str(row.cluster_size) for row in self.rows)}; see frame()"
+
+
+@own_errors
+def account(
+    *,
+    cluster_size: int,
+    flip_probability: float,
+    delta: float | None = None,
+    num_classes: int = 2,
+    colluders: Sequence[int] = DEFAULT_COALITION,
+    exchange: Literal["resample", "permute"] = "resample",
+    reports: int | None = None,
+    rounds: int = 1,
+    fresh: bool = False,
+) -> AccountResult:
+    """Returns the epsilon and delta of one cluster against every adversary.
+
+    Args:
+        cluster_size: Number of members, s.
+        flip_probability: Probability that a member flips its label.
+        delta: Delta for all adversaries. Default: 1/s^2 for the learner, and a larger value for each coalition.
+        num_classes: Number of classes.
+        colluders: Numbers of colluding members, with one guarantee for each. Numbers too large for the cluster are left
+            out. Default: one member, unless several rounds draw new flips or ``reports`` differs from the cluster size.
+        exchange: How flipped labels are mixed: ``resample`` (as peers do) or ``permute`` (by a trusted shuffler).
+        reports: Reports of each round. Default: one from each member.
+        rounds: Number of rounds.
+        fresh: Whether each round draws new flips.
+
+    Raises:
+        ConfigurationError: A value is out of range.
+        ClusterTooSmall: The cluster has one member, and no delta is given.
+        UnsupportedComposition: A combination that this package cannot account for.
+    """
+    anew = fresh and rounds > 1
+    if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
+        colluders = ()
+    guarantees = views.views(
+        cluster_size=cluster_size,
+        flip_probability=flip_probability,
+        delta=delta,
+        num_classes=num_classes,
+        colluders=colluders,
+        exchange=exchange,
+        reports=reports,
+        rounds=rounds,
+        fresh=fresh,
+    )
+    release = LabelRounds(
+        clusters=(Members(size=cluster_size, flip_probability=flip_probability),),
+        num_classes=num_classes,
+        rounds=1 if anew or exchange == PERMUTE else rounds,  # another permutation of the same flips adds nothing
+        exchange=exchange,
+        reports=None if reports == cluster_size else reports,
+    )
+    accountant = Accountant()
+    accountant.record(*[release] * (rounds if anew else 1))
+    return AccountResult(guarantees=tuple(guarantees), accountant=accountant)
+
+
+@own_errors
+def plan(
+    *,
+    cluster_size: int,
+    epsilon: float,
+    delta: float | None = None,
+    num_classes: int = 2,
+    local_epsilon: float | None = None,
+    colluders: int = 0,
+    colluder_epsilon: float | None = None,
+    tolerated_loss: float | None = None,
+) -> PlanResult:
+    """Returns the smallest flip probability that meets all given targets.
+
+    Args:
+        cluster_size: Number of members, s.
+        epsilon: Target against the learner alone, at ``delta``.
+        delta: Delta at which the targets must hold. Default: 1/s^2.
+        num_classes: Number of classes; for more than two the flip probability follows from an upper bound.
+        local_epsilon: Target against the learner with all other members. Default: no such target.
+        colluders: Number of members that collude with the learner and follow the protocol.
+        colluder_epsilon: Target against the learner with the colluding members, at ``delta``. Default: ``epsilon``.
+        tolerated_loss: Share of members that may fail to answer. Default: all answer.
+
+    Raises:
+        ConfigurationError: A target or a share is out of range.
+        ClusterTooSmall: The cluster has one member, and no delta is given.
+    """
+    found = targets.plan(
+        cluster_size=cluster_size,
+        target_epsilon=epsilon,
+        delta=delta,
+        num_classes=num_classes,
+        local_target=local_epsilon,
+        colluders=colluders,
+        coalition_target=colluder_epsilon,
+        tolerated_loss=tolerated_loss,
+    )
+    return PlanResult(**asdict(found))
+
+
+@own_errors
+def measure(
+    *,
+    X: Any = None,
+    y: npt.ArrayLike | None = None,
+    data: str | None = "breast-cancer",
+    sizes: Sequence[int] = SIZES,
+    flip_probability: float | None = None,
+    epsilon: float | None = None,
+    trials: int = _TRIALS,
+    confidence: float = 0.99,
+    seed: int = 0,
+    steps: int = STEPS,
+    engine: str = "population",
+    peers: int | None = None,
+    mechanism: str | object | None = None,
+    settings: Mapping[str, Any] | None = None,
+    jobs: int = 1,
+    out: str | Path | None = None,
+    dask: str | None = None,
+) -> MeasureResult:
+    """Guarantees, measured epsilons and accuracy by cluster size, for two classes. READS THE TRUE LABELS.
+
+    Args:
+        X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
+        y: Labels, shape (n,).
+        data: A configuration, by its name or path. With ``X``, the default has no effect.
+        sizes: Cluster sizes.
+        flip_probability: Flip probability for all sizes. Cannot be combined with ``epsilon``.
+        epsilon: Target that the flip probability of each size is planned for. Default: 1.
+        trials: Number of plain rounds for each lower bound. With real peers the default is those of one round.
+        confidence: Confidence of each interval and lower bound.
+        seed: Seed of all random choices.
+        steps: Length of umbrella sampling; 0 turns it off.
+        engine: ``population`` (arrays), or real peers: ``virtual`` (an in-memory network) or ``processes``.
+        peers: Number of real peers in each round. Default: 256.
+        mechanism: In place of resampling: a key such as ``cluster_rr``, or your own class, object or ``FILE.py:NAME``.
+        settings: Values of the configuration by their keys: ``{"data.peers": 200}``.
+        jobs: Number of sizes that are measured at the same time, each in a process.
+        out: Directory for rows, table and figure, from which an interrupted call continues. Not with ``X``, or a
+            class or object as ``mechanism``.
+        dask: Address of a Dask scheduler. Its workers measure, and get the true labels.
+
+    Raises:
+        ConfigurationError: The data are not understood, have more than two classes, or a number is out of range.
+    """
+    if out is not None and (X is not None or not isinstance(mechanism, str | None)):
+        raise ConfigurationError("given, but saved rows cannot tell arrays or objects apart; leave it out", field="out")
+    if peers is not None and engine == "population":
+        raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
+    named = None if X is not None and data == "breast-cancer" else data
+    config, table = chosen_data(X, y, named, None, overrides_of(settings))
+    if flip_probability is not None or epsilon is not None:
+        flips = msgspec.structs.replace(config.mechanism, flip_probability=flip_probability, target_epsilon=epsilon)
+        config = msgspec.structs.replace(config, mechanism=flips)
+    question = MeasureSettings(
+        config=config,
+        table=table,
+        trials=None if trials is _TRIALS and engine != "population" else int(trials),
+        seed=seed,
+        confidence=confidence,
+        steps=steps,
+        engine=engine,
+        peers=PEERS if peers is None else peers,
+        mechanism=mechanism,
+    )
+    measuring.check(question, sizes=list(sizes), jobs=jobs, dask=dask)
+    with tempfile.TemporaryDirectory() as temporary, saved_rows.opened(Path(out or temporary)) as kept:
+        rows = measuring.sweep(question, sizes=list(sizes), kept=kept, jobs=jobs, dask=dask)
+        if out is not None:
+            result_files.write(rows, Path(out))
+    by_size = {row.cluster_size: row for row in rows}
+    return MeasureResult(rows=tuple(by_size[size] for size in sizes))
+
+
+@own_errors
+def compare(
+    *,
+    X: Any = None,
+    y: npt.ArrayLike | None = None,
+    data: str | None = None,
+    classes: Sequence[Any] | None = None,
+    epsilon: float = 1.0,
+    clusters: int | None = None,
+    minimum_size: int = 20,
+    tolerated_loss: float = 0.05,
+    test_size: float = 0.2,
+    model: str = "logistic_regression",
+    trials: int = comparing.TRIALS,
+    seed: Seed = None,
+    mechanism: str | object | None = None,
+    dask: str | None = None,
+) -> Comparison:
+    """Returns the accuracy of all mechanisms at one epsilon. READS THE TRUE LABELS of all rows, many times.
+
+    Args:
+        X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
+        y: Labels, shape (n,).
+        data: A configuration, by its name or path. Other arguments replace its values.
+        classes: The label space. Default: the values in ``y``.
+        epsilon: Target of every mechanism. The mechanisms protect against different adversaries.
+        clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
+        minimum_size: Clusters with fewer members are merged.
+        tolerated_loss: Share of a cluster's answers that may be lost.
+        test_size: Share of rows that are held out to test each model.
+        model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
+        trials: Number of trials, 2 to 1000, each with other held-out rows.
+        seed: A number or a NumPy generator makes the comparison repeatable.
+        mechanism: Your own class or object, which gets the row ``own``.
+        dask: Address of a Dask scheduler. Its workers run the trials, and get the true labels.
+
+    Raises:
+        ConfigurationError: A value is out of range, or the data are not understood.
+    """
+    number = seed_of(seed)
+    base, table = chosen_data(X, y, data, classes)
+    config = with_settings(
+        base,
+        table,
+        epsilon=epsilon,
+        clusters=clusters,
+        minimum_size=minimum_size,
+        tolerated_loss=tolerated_loss,
+        test_size=test_size,
+        model=model,
+        seed=number,
+    )
+    array_warnings.warn(array_warnings.about_table(table or own_table(config)))
+    kind = None if mechanism is None else own_mechanism.kind_of(mechanism)
+    return comparing.compare(config, seed=number, trials=trials, table=table, kind=kind, dask=dask)

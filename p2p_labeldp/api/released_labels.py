@@ -1,0 +1,275 @@
+"""Releases the labels of a data set once, for any number of models.
+
+Every row is a peer. The rows of a cluster exchange flipped labels on the population engine, as deployed peers do in a
+round in which all of them answer.
+"""
+
+from __future__ import annotations
+
+import reprlib
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, TypeAlias
+
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp import config
+from p2p_labeldp.accounting import planning
+from p2p_labeldp.accounting.ledger.history import check_peers
+from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
+from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
+from p2p_labeldp.accounting.ranges import check_count, check_target
+from p2p_labeldp.api import array_warnings, own_mechanism
+from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.arguments import own_errors
+from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.data import clustering
+from p2p_labeldp.data.labels import MAX_CLASSES
+from p2p_labeldp.engines import population
+from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.experiment import PUBLIC_SEED, central_release, suggested_clusters
+from p2p_labeldp.mechanisms import kinds, no_privacy
+from p2p_labeldp.results import central_mechanisms
+
+Ids: TypeAlias = npt.NDArray[np.int64]
+Floats: TypeAlias = npt.NDArray[np.float64]
+RESAMPLING = central_mechanisms.RESAMPLING
+MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
+class ReleasedLabels:
+    """Labels that may be published, and how they were released. The rows keep their order, so it is public too.
+
+    Args:
+        X: The features, as they were given.
+        y: Released labels, shape (n,), in the dtype of the true ones. Each is the flipped label of some member of the
+            row's cluster, possibly its own.
+        classes: The label space, in the same dtype.
+        cluster: Public cluster of each row, shape (n,).
+        flip_probability: Probability that a label was flipped, for each row's cluster, shape (n,). NaN for mechanisms
+            without such a number.
+        release: Parameters of the mechanism, from which an accountant computes epsilon.
+        accountant: The accountant that recorded this release, and possibly others.
+        sums_delta: Delta of masked feature sums, a tenth of 1/n; 0 for other mechanisms.
+    """
+
+    X: Any
+    y: npt.NDArray[Any]
+    classes: npt.NDArray[Any]
+    cluster: Ids
+    flip_probability: Floats
+    release: LabelRounds | PureRelease | MaskedSums
+    accountant: Accountant
+    sums_delta: float = 0.0
+
+    @property
+    def delta(self) -> float:
+        """Delta of the release: 1/s^2 for resampling, where s is the smallest cluster size; else ``sums_delta``."""
+        return 1 / self.release.smallest**2 if isinstance(self.release, LabelRounds) else self.sums_delta
+
+    def scorer(self, metric: str = "accuracy") -> Callable[[Any, Any, Any], float]:
+        """Returns a scorer for ``cross_val_score`` that reads released labels only, so it costs no further privacy.
+
+        The scorer corrects the measured accuracy for the flips, so a score can exceed 1 by chance. It does not correct
+        for the exchange of labels within a cluster, so it tends to be below the accuracy on true labels.
+
+        Args:
+            metric: Name of the metric. Only ``accuracy`` is supported.
+
+        Raises:
+            ConfigurationError: The metric is unknown, or the labels have no flip probability or are pure noise.
+        """
+        if metric != "accuracy":
+            raise ConfigurationError(f"{metric!r} given; it must be 'accuracy'", field="metric")
+        wrong = float(np.mean(self.flip_probability)) / (len(self.classes) - 1)
+        right = 1 - float(np.mean(self.flip_probability))
+        if not right > wrong:
+            raise ConfigurationError(
+                "these labels are pure noise or have no flip probability, so the score cannot be corrected; use"
+                " scoring='accuracy'",
+                field="metric",
+            )
+        return partial(_corrected_accuracy, right=right, wrong=wrong)  # can be pickled with a fitted search
+
+    def __repr__(self) -> str:
+        sizes = np.bincount(self.cluster)
+        clusters = f"{len(sizes)} clusters of {sizes.min()} to {sizes.max()}" if len(sizes) > 1 else "one cluster"
+        return f"{len(self.y)} released labels of {len(self.classes)} classes, in {clusters}\n{self.accountant!r}"
+
+
+def _corrected_accuracy(estimator: Any, X: Any, y: Any, *, right: float, wrong: float) -> float:
+    agreeing = float(np.mean(np.asarray(estimator.predict(X)) == np.asarray(y)))
+    return (agreeing - wrong) / (right - wrong)
+
+
+@own_errors
+def release_labels(
+    X: Any,
+    y: npt.ArrayLike,
+    *,
+    epsilon: float = 1.0,
+    mechanism: str | object = "resampling",
+    classes: Sequence[Any] | None = None,
+    groups: npt.ArrayLike | None = None,
+    clusters: int | None = None,
+    minimum_size: int = 20,
+    tolerated_loss: float = 0.0,
+    accountant: Accountant | None = None,
+    peers: Iterable[Hashable] | None = None,
+    random_state: Seed = None,
+) -> ReleasedLabels:
+    """Releases one noisy label for each row. Models trained on them cost no further privacy.
+
+    The result keeps the order of the rows, so that order must not depend on the labels. A ``PrivacyWarning`` names
+    rows that seem sorted by their label, a column of ``X`` that reveals the label, and equal rows without ``peers``.
+
+    Args:
+        X: Public features, shape (n, d), an array or a frame.
+        y: Private labels, shape (n,).
+        epsilon: Target against the learner, at delta = 1/s^2 for a cluster of s rows.
+        mechanism: ``resampling`` (peers exchange flipped labels), ``masked_counts``, or another of ``MECHANISMS``;
+            ``compare`` explains them. The epsilon of your own class or object is recorded as claimed.
+        classes: The label space. Default: the values in ``y``, which makes public that they occur.
+        groups: Public cluster of each row, shape (n,). Default: clusters of the features.
+        clusters: Number of clusters of the features. Default: a number that suits the number of rows.
+        minimum_size: Clusters with fewer rows are merged.
+        tolerated_loss: Share of a cluster that may fail to answer in a deployment. Here all members answer, but the
+            flip probability allows for this loss.
+        accountant: Records the release. Default: a new one.
+        peers: Ids of the labels' owners, for the accountant. Default: the same owners in all its releases.
+        random_state: None uses randomness of the operating system. With a seed, the release is repeatable and not
+            private.
+
+    Raises:
+        ConfigurationError: A value is out of range, or the data are not understood.
+        BudgetExhausted: The accountant's budget does not allow the release. No random value was drawn.
+    """
+    kind = own_mechanism.kind_of(mechanism)
+    check_target(epsilon, "epsilon")
+    if not isinstance(accountant, Accountant | None):
+        raise ConfigurationError(f"{reprlib.repr(accountant)} given; an Accountant is needed", field="accountant")
+    values, labels = _indexed(y, classes)
+    seed = seed_of(random_state, "random_state")
+    if groups is None:
+        least = min(check_count(minimum_size, "minimum_size"), labels.size)
+        if clusters is None:
+            clusters = suggested_clusters.count_for(
+                labels.size, least, len(values), kind=kind.key, target_epsilon=epsilon
+            )
+        cluster = _clustered(_features(X, labels.size), clusters, least, seed)
+    else:
+        cluster = _one_each("groups", _distinct(groups, "groups")[1], labels.size)
+    if peers is not None:
+        peers = _one_each("peers", check_peers(peers), labels.size)
+    array_warnings.warn(array_warnings.about_features(X, labels, repeats=peers is None))
+    array_warnings.warn(array_warnings.about_order(labels))
+    account = Accountant() if accountant is None else accountant
+    sizes, delta = np.bincount(cluster).tolist(), 0.0
+    release: LabelRounds | PureRelease | MaskedSums | None
+    if kind.key == RESAMPLING:
+        plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values))
+        flips = [plan.flip_probability for plan in plans]
+        release = _round(sizes, flips, epsilon, len(values))
+        account.record(release, peers=peers, seeded=seed is not None)
+        released = population.play(labels, cluster, flips, seed=seed, num_classes=len(values)).reports.astype(np.int64)
+    else:
+        settings = config.Mechanism(target_epsilon=float(epsilon), tolerated_loss=float(tolerated_loss))
+        chosen = central_mechanisms.created(kind, settings, num_classes=len(values), peers=labels.size)
+        features = _features(X, labels.size) if kind.create is None else np.empty((labels.size, 0))
+        views = central_mechanisms.guarantees(kind, chosen, sizes)[1]
+        release = central_mechanisms.ledger_entry(kind, chosen, views, features=features.shape[1])
+        if release is None:
+            raise ConfigurationError(
+                f"{kind.key!r} given; it must be one of {', '.join(MECHANISMS)}", field="mechanism"
+            )
+        account.record(release, peers=peers, seeded=seed is not None)
+        released = central_release.play(chosen, labels, cluster, seed=seed, features=features).labels
+        flips, delta = [getattr(chosen, "flip_probability", np.nan)] * len(sizes), views[0].delta
+    return ReleasedLabels(
+        X=X,
+        y=values[released],
+        classes=values,
+        cluster=cluster,
+        flip_probability=np.array(flips)[cluster],
+        release=release,
+        accountant=account,
+        sums_delta=delta,
+    )
+
+
+def _distinct(values: Any, name: str) -> tuple[npt.NDArray[Any], Ids]:
+    """Returns the different values in ascending order, and the index of each given value among them."""
+    given = np.asarray(values)
+    if given.ndim != 1 or not given.size:
+        raise ConfigurationError(f"shape {given.shape} given; a list of values, (n,), is needed", field=name)
+    # The NA of pandas cannot be compared.
+    if (given.dtype == object and any(one is None or str(one) == "<NA>" for one in given)) or (given != given).any():
+        raise ConfigurationError("a value is missing; leave out the rows without one", field=name)
+    try:
+        return np.unique(given, return_inverse=True)
+    except TypeError as exc:
+        raise ConfigurationError("numbers and texts are mixed; make all values numbers or texts", field=name) from exc
+
+
+def _indexed(y: npt.ArrayLike, classes: Sequence[Any] | None) -> tuple[npt.NDArray[Any], Ids]:
+    """Returns the label space in the dtype of ``y``, and each row's index into it."""
+    present, labels = _distinct(y, "y")
+    if classes is None:
+        if present.size > min(MAX_CLASSES, max(20, labels.size // 5)):
+            raise ConfigurationError(
+                f"{present.size} different values in {labels.size} rows are too many classes; bin them first",
+                field="y",
+            )
+        values = present
+    else:
+        values = _distinct(list(classes) if isinstance(classes, Iterable) else classes, "classes")[0]
+        known = values.tolist()
+        unknown = [one for one in present.tolist() if one not in known]
+        if unknown:
+            raise ConfigurationError(f"{unknown[0]!r} is in y but not in classes; add it", field="classes")
+        with suppress(ValueError):  # a further class that the dtype of y cannot hold
+            if values.astype(present.dtype).tolist() == known:
+                values = values.astype(present.dtype)
+        labels = np.searchsorted(values, present)[labels]
+    if not 2 <= values.size <= MAX_CLASSES:
+        raise ConfigurationError(f"{values.size} class given; there must be 2 to {MAX_CLASSES} classes", field="y")
+    return values, labels.astype(np.int64)
+
+
+def _features(X: Any, rows: int) -> Floats:
+    """Returns the features as numbers, shape (rows, d)."""
+    if hasattr(X, "toarray"):
+        raise ConfigurationError("a sparse matrix given; use X.toarray(), or give groups", field="X")
+    try:
+        features = np.asarray(X, dtype=np.float64)
+    except (TypeError, ValueError) as exc:
+        raise ConfigurationError("not all features are numbers; encode texts first, or give groups", field="X") from exc
+    if features.ndim != 2 or len(features) != rows:
+        raise ConfigurationError(f"shape {features.shape} given for {rows} labels; ({rows}, d) is needed", field="X")
+    if not np.isfinite(features).all():
+        raise ConfigurationError("a feature is missing or infinite; fill in missing values first", field="X")
+    return features
+
+
+def _clustered(features: Floats, count: int, least: int, seed: int | None) -> Ids:
+    """Clusters the features and returns each row's cluster. Clusters with fewer than ``least`` rows are merged."""
+    with renaming_field({"clusters.count": "clusters", "features": "X"}):
+        fitted = clustering.fit(features, count=count, minimum_size=least, seed=PUBLIC_SEED if seed is None else seed)
+    return fitted.assign(features)
+
+
+def _round(sizes: list[int], flips: list[float], epsilon: float, num_classes: int) -> LabelRounds:
+    """Describes a round in which all members answer, for an accountant."""
+    clusters = {Members(size=size, flip_probability=flip) for size, flip in zip(sizes, flips, strict=True)}
+    in_order = tuple(sorted(clusters, key=lambda members: members.size))
+    return LabelRounds(clusters=in_order, num_classes=num_classes, target_epsilon=epsilon)
+
+
+def _one_each(name: str, given: Any, rows: int) -> Any:
+    if len(given) != rows:
+        raise ConfigurationError(f"{len(given)} given for {rows} rows; one for each row is needed", field=name)
+    return given

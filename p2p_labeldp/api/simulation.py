@@ -1,0 +1,259 @@
+"""``simulate``: one round on a user's arrays or on a data set, and a model that is trained on its reports."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+
+import msgspec
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp import experiment
+from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
+from p2p_labeldp.accounting.views import PERMUTE
+from p2p_labeldp.api import array_warnings, own_mechanism
+from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.arguments import conditions_of, in_python, own_errors
+from p2p_labeldp.api.chosen_data import chosen_data, with_settings
+from p2p_labeldp.api.frames import Tabular, feature_matrix, frame_of
+from p2p_labeldp.api.seeds import Seed, seed_of
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.data.user_tables.spellings import folded
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.mechanisms.kinds import Kind
+from p2p_labeldp.reports import summary
+from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.results import central_mechanisms
+from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+Engine: TypeAlias = Literal["population", "virtual", "processes"]
+Predictions: TypeAlias = Literal["text", "as given"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
+class Simulated(Tabular):
+    """Result of ``simulate``: the round's guarantees, its noisy reports, and the model trained on them.
+
+    Args:
+        result: The summary: outcomes, clusters, guarantees, accuracy and notes.
+        noisy: The reports that the learner received. Other models can be trained on them at no privacy cost.
+        model: A scikit-learn model trained on the reports; None if there were none.
+        label_space: The classes.
+        values: What ``predict`` returns for each class, shape (K,). Default: the names of the classes.
+        reading: How the columns were read if ``X`` was a frame. Later frames are read in the same way.
+        accountant: Privacy cost of the round; None if the true labels were released.
+    """
+
+    result: Result
+    noisy: NoisyReports
+    model: Any
+    label_space: LabelSpace
+    values: npt.NDArray[Any] | None = None
+    reading: TableReading | None = None
+    accountant: Accountant | None = None
+
+    @property
+    def epsilon(self) -> float:
+        """Epsilon against the learner alone, in the worst cluster."""
+        return self._view("learner").epsilon
+
+    @property
+    def delta(self) -> float:
+        """Delta of the guarantee against the learner alone. For resampling, 1/s^2 for the smallest cluster size s."""
+        return self._view("learner").delta
+
+    @property
+    def local_epsilon(self) -> float:
+        """Epsilon against the learner with all other members, in the worst cluster."""
+        return self._view("learner+all").epsilon
+
+    @property
+    def classes_(self) -> npt.NDArray[Any]:
+        """The classes in their order, as ``predict`` returns them."""
+        return np.array(self.label_space.classes) if self.values is None else self.values
+
+    @property
+    def sums(self) -> npt.NDArray[np.int64] | None:
+        """Noisy label counts of ``masked_counts``, shape (clusters, classes); None for other mechanisms."""
+        return self.noisy.counts
+
+    def predict(self, X: Any) -> npt.NDArray[Any]:
+        """Returns the most probable class of each row.
+
+        Args:
+            X: Features, shape (m, d), encoded as for the training. The columns of a frame are found by their names.
+
+        Raises:
+            ConfigurationError: A column is missing or not understood, or no peer reported and there is no model.
+        """
+        if self.model is None:
+            raise ConfigurationError("no peer reported, so there is no model", field="model")
+        found: npt.NDArray[Any] = self.classes_[self.model.predict(feature_matrix(X, self.reading)).astype(np.int64)]
+        return found
+
+    def score(self, X: Any, y: npt.ArrayLike) -> float:
+        """Share of rows that are predicted correctly. Numbers are compared by value: 1, 1.0 and "1" are one class."""
+        index = {_spelling(name): i for i, name in enumerate(self.label_space.classes)}
+        true = [index.get(_spelling(value), -1) for value in np.asarray(y, dtype=object).ravel().tolist()]
+        predicted = [index[_spelling(value)] for value in self.predict(X).tolist()]
+        if len(true) != len(predicted):
+            raise ConfigurationError(f"{len(true)} labels given for {len(predicted)} rows", field="y")
+        return float(np.mean(np.array(true) == np.array(predicted)))
+
+    def frame(self) -> pd.DataFrame:
+        """Returns a data frame with a row for each cluster."""
+        return frame_of(msgspec.structs.asdict(cluster) for cluster in self.result.clusters)
+
+    def __repr__(self) -> str:
+        reported, sizes = self.result.outcomes.get("reported", 0), [cluster.size for cluster in self.result.clusters]
+        text = f"{reported} of {self.result.peers} peers reported"
+        if self.result.views:
+            text += (
+                f", in {len(sizes)} cluster{'s' * (len(sizes) != 1)} of {min(sizes)} to {max(sizes)}\n"
+                f"epsilon {places_up(self.epsilon)} at"
+                f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
+            )
+        if self.result.claim:
+            text += f"\nEpsilon is {self.result.claim}."
+        if self.result.seed is not None:
+            text += "\nNo privacy: the random values come from a known seed."
+        return "\n".join([text, *summary.conditions(self.result)])
+
+    def _view(self, name: str) -> ViewResult:
+        for view in self.result.views:
+            if view.view == name:
+                return view
+        raise ConfigurationError(
+            "no cluster had enough members to take part; use fewer clusters or a smaller minimum", field="minimum_size"
+        )
+
+
+@own_errors
+def simulate(
+    *,
+    X: Any = None,
+    y: npt.ArrayLike | None = None,
+    data: str | None = None,
+    classes: Sequence[Any] | None = None,
+    epsilon: float = 1.0,
+    mechanism: str | object | None = None,
+    clusters: int | None = None,
+    minimum_size: int = 20,
+    tolerated_loss: float = 0.05,
+    test_size: float = 0.2,
+    model: str = "logistic_regression",
+    engine: Engine = "population",
+    seed: Seed = None,
+    labels: Predictions = "text",
+    conditions: Mapping[str, float] | None = None,
+) -> Simulated:
+    """Runs a round in which every row is a peer, and trains a model on the reports.
+
+    Args:
+        X: Features, shape (n, d), an array or a frame. Give either ``X`` and ``y``, or ``data``.
+        y: Private labels, shape (n,).
+        data: A configuration, by its name or path. Other arguments replace its values.
+        classes: The label space. Default: the values in ``y``, which makes public that they occur.
+        epsilon: Target against the learner alone, at delta = 1/s^2 for a cluster of s rows.
+        mechanism: A key of ``mechanisms.kinds.table()``, or your own class or object. Only ``resampling`` and
+            ``masked_counts`` run on all engines. Default: as ``data`` says, otherwise ``resampling``.
+        clusters: Number of clusters before small ones are merged. Default: a number that suits the number of rows.
+        minimum_size: Clusters with fewer members are merged.
+        tolerated_loss: Share of a cluster's answers that may be lost.
+        test_size: Share of rows that are held out to test the model. Their labels are not protected. With 0, all
+            labels are protected and no accuracy is measured.
+        model: Name of the model to train, a key of ``p2p_labeldp.learning.erm.MODELS``.
+        engine: ``population`` (arrays), ``virtual`` (an in-memory network) or ``processes``.
+        seed: With a number or a NumPy generator, the round is repeatable and not private. None uses randomness of the
+            operating system.
+        labels: Type of the predictions: ``text`` for class names, or ``as given`` for the type of ``y``.
+        conditions: ``message_loss``, ``delay`` and ``leaving`` on the virtual engine, as in a configuration.
+            ``result.conditions`` then has their effects.
+
+    Raises:
+        ConfigurationError: A value is out of range, or the data are not understood.
+    """
+    if labels not in ("text", "as given"):
+        raise ConfigurationError(f"{labels!r} given; it must be 'text' or 'as given'", field="labels")
+    experiment.check_engine(engine)
+    number = seed_of(seed)
+    base, table = chosen_data(X, y, data, classes)
+    kind = kinds.named(base.mechanism.kind) if mechanism is None else own_mechanism.kind_of(mechanism)
+    if conditions is not None:
+        base = msgspec.structs.replace(base, conditions=conditions_of(conditions))
+    config = with_settings(
+        experiment.with_kind(base, kind),
+        table,
+        epsilon=epsilon,
+        clusters=clusters,
+        minimum_size=minimum_size,
+        tolerated_loss=tolerated_loss,
+        test_size=test_size,
+        model=model,
+        seed=number,
+    )
+    array_warnings.warn(array_warnings.about_table(table or experiment.own_table(config)))
+    done = experiment.run(config, engine=engine, seed=number, table=table, kind=kind)
+    label_space = experiment.split_of(config, seed=number, table=table).label_space
+    result = msgspec.structs.replace(done.result, notes=[in_python(note) for note in done.result.notes])
+    return Simulated(
+        result=result,
+        noisy=done.noisy,
+        model=done.model,
+        label_space=label_space,
+        values=None if labels == "text" or y is None else _values(label_space, y, classes),
+        reading=None if table is None else table.reading,
+        accountant=account_of(done, kind, seeded=number is not None),
+    )
+
+
+def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant | None:
+    """Returns the privacy cost of a run; None if it released the true labels."""
+    accountant, features = Accountant(), run.noisy.features.shape[1]
+    if run.mechanism is not None and run.result.views:
+        entry = central_mechanisms.ledger_entry(kind, run.mechanism, run.result.views, features=features)
+        if entry is None:
+            return None  # an empty account would state an epsilon of 0
+        accountant.record(entry, seeded=seeded)
+    elif run.basis.rosters:
+        permuted = run.config.exchange.kind == PERMUTE
+        clusters = {
+            Members(
+                size=roster.size,
+                flip_probability=roster.flip_probability,
+                holding_minimum=None if permuted or roster.holding_minimum == roster.size else roster.holding_minimum,
+            )
+            for roster in run.basis.rosters
+        }
+        release = LabelRounds(
+            clusters=tuple(sorted(clusters, key=lambda members: members.size)),
+            num_classes=run.basis.num_classes,
+            exchange=run.config.exchange.kind,
+            target_epsilon=run.config.mechanism.target_epsilon,
+        )
+        accountant.record(release, seeded=seeded)
+    return accountant
+
+
+def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:
+    """Returns the value of each class as it occurs in ``y``, or as in ``classes`` if ``y`` lacks that class."""
+    given = np.asarray(y)
+    known = {_spelling(value): value for value in [*(classes or label_space.classes), *given.tolist()]}
+    values = np.array([known[_spelling(name)] for name in label_space.classes])
+    return values.astype(given.dtype) if values.dtype.kind == given.dtype.kind else values
+
+
+def _spelling(value: object) -> str:
+    """Normalises a label for comparison, so that 1 equals 1.0 and Yes equals yes."""
+    text = folded(str(value))
+    try:
+        return f"{float(text):.15g}"
+    except ValueError:
+        return text

@@ -1,0 +1,223 @@
+"""Runs an experiment, and saves it with a statement of its privacy guarantee that others can verify."""
+
+from __future__ import annotations
+
+import platform
+import time
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from importlib import metadata
+from typing import Any
+
+from p2p_labeldp._version import __version__
+from p2p_labeldp.config import Config, config_hash
+from p2p_labeldp.data.clustering import Clustered
+from p2p_labeldp.data.user_tables import TableReading, UserTable
+from p2p_labeldp.engines.failed_rounds import missed_deadlines
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
+from p2p_labeldp.experiment import config_checks, preparation, run_round, training
+from p2p_labeldp.experiment.guarantees import guarantees_of
+from p2p_labeldp.experiment.run_round import NoProgress, Progress, Release
+from p2p_labeldp.mechanisms.kinds import OWN, Kind
+from p2p_labeldp.results import saved_model, statement
+from p2p_labeldp.results.central_mechanisms import AnyMechanism
+from p2p_labeldp.results.result import Accuracy, NoisyReports, Result
+from p2p_labeldp.results.run_directory import RunDirectory
+from p2p_labeldp.results.statement import StatementInputs
+from p2p_labeldp.results.statement.event_summary import tells_who_asked_whom
+
+
+def save_run(done: Run, directory: RunDirectory) -> None:
+    """Writes all files of a run."""
+    result, noisy, config = done.result, done.noisy, done.config
+    model = {} if done.reading is None or done.model is None else saved_model.files(done.model, noisy, done.reading)
+
+    def more(digest: str) -> dict[str, str | bytes]:
+        return model | statement.files(digest, result=result, config=config, noisy=noisy, basis=done.basis, model=model)
+
+    directory.write(result=result, facts=done.facts, noisy=noisy, config=config, more=more)
+
+
+_VERSIONED = ("numpy", "scipy", "scikit-learn", "networkx", "msgspec", "cryptography", "pynacl", "aiohttp")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class Run:
+    """A finished experiment.
+
+    Args:
+        result: The summary.
+        facts: All events; they can be read more than once.
+        noisy: The reports.
+        config: The configuration.
+        basis: Rosters, keys and other data that are needed to write ``guarantee.json``.
+        model: Fitted to ``noisy``; None if there are no reports.
+        yardsticks: Computes the non-private and the majority-class accuracy; None without true labels or held-out rows.
+        reading: How the columns of a user's table were read; None for other data.
+        missed: If no peer reported, the number of peers that missed a deadline or crashed. The round has then failed.
+            Under simulated conditions that is a result, and the number is 0.
+        mechanism: The mechanism; None where labels are resampled.
+    """
+
+    result: Result
+    facts: Iterable[Event]
+    noisy: NoisyReports
+    config: Config
+    basis: StatementInputs
+    model: Any = None
+    yardsticks: Callable[[], tuple[float, float]] | None = None
+    reading: TableReading | None = None
+    missed: int = 0
+    mechanism: AnyMechanism | None = None
+
+
+def run(
+    config: Config,
+    *,
+    engine: str,
+    seed: int | None,
+    progress: Progress | None = None,
+    table: UserTable | None = None,
+    data_directory: str | None = None,
+    clustered: Clustered | None = None,
+    kind: Kind | None = None,
+) -> Run:
+    """Prepares an experiment, runs its round, trains a model and measures it.
+
+    Args:
+        config: What to run.
+        engine: ``processes``, ``virtual`` or ``population``.
+        seed: The same seed gives the same transcript, reports and accuracy on every engine. None gives another round
+            each time.
+        progress: Receives the progress.
+        table: A user's table, in place of the configured data.
+        data_directory: As in ``prepare``.
+        clustered: As in ``prepare``.
+        kind: As in ``prepare``.
+
+    Raises:
+        ConfigurationError: The configuration is invalid; nothing was started.
+        TransportError: The processes could not be started.
+    """
+    progress = NoProgress() if progress is None else progress
+    began = time.monotonic()
+    config_checks.check_engine(engine)
+    if config.policy.enrolment_key is not None:
+        raise ConfigurationError(
+            "given, but the peers of a local run have no enrolments; remove the key, or use the learner command",
+            field="policy.enrolment_key",
+        )
+    with run_round.starting(engine):
+        prepared = preparation.prepare(
+            config, engine=engine, seed=seed, table=table, data_directory=data_directory, clustered=clustered, kind=kind
+        )
+        progress.playing(peers=len(prepared.study), clusters=len(prepared.sizes), engine=engine, pace=prepared.pace)
+        played = run_round.play(prepared, progress)
+    config, kind = prepared.config, prepared.kind
+    progress.learning()
+    trained = time.monotonic()
+    model = training.fit(prepared, played.noisy)
+    accuracy = training.accuracy_of(prepared, model)
+    accounting = time.monotonic()
+    guarantees = guarantees_of(prepared, played.rosters, played.counted)
+    ended = time.monotonic()
+    result = Result(
+        peers=len(prepared.study),
+        outcomes=played.outcomes,
+        **guarantees,
+        accuracy=accuracy,
+        seconds={
+            "prepare": prepared.seconds,
+            **played.seconds,
+            "learn": accounting - trained,
+            "account": ended - accounting,
+            "total": ended - began,
+        },
+        messages=played.messages,
+        bytes=played.bytes,
+        config_hash=config_hash(config),
+        seed=seed,
+        versions=versions(),
+        unverified=not prepared.split.verified,
+        reports=played.noisy.reports() if config.output.reports else None,
+        notes=[*prepared.notes, *[kind.explanation] * (kind.key == OWN)],
+        clock=config.network.clock if engine == "processes" else None,
+        conditions=played.conditions,
+        verdict=training.held_out_verdict(
+            prepared, model, played.noisy, {one.id: one.flip_probability or 0.0 for one in guarantees["clusters"]}
+        ),
+    )
+    too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())
+    return Run(
+        result=result,
+        facts=played.facts if seed is not None else _Shareable(played.facts),
+        noisy=played.noisy,
+        config=config,
+        basis=run_round.basis_of(prepared, played),
+        model=model,
+        yardsticks=partial(training.baseline_accuracies, prepared) if accuracy.held_out else None,
+        reading=prepared.reading,
+        mechanism=prepared.mechanism,
+        missed=0
+        if engine == "population" or played.conditions
+        else missed_deadlines(played.facts, too_small=too_small),
+    )
+
+
+def accuracy(
+    config: Config,
+    *,
+    seed: int,
+    release: Release | None = None,
+    table: UserTable | None = None,
+    kind: Kind | None = None,
+) -> tuple[Accuracy, list[int]]:
+    """Returns the accuracy after a round on the population engine, and the cluster sizes. Computes no guarantee.
+
+    Args:
+        config: What to run.
+        seed: Seed of the run.
+        release: Maps one cluster's true labels to its reported labels. If given, it is used instead of the engine.
+        table: A user's table, in place of the configuration's data.
+        kind: As in ``prepare``.
+
+    Raises:
+        ConfigurationError: The configuration is invalid.
+    """
+    prepared = preparation.prepare(config, engine="population", seed=seed, table=table, kind=kind)
+    noisy = run_round.play(prepared, NoProgress()).noisy if release is None else run_round.released(prepared, release)
+    return training.accuracy_of(prepared, training.fit(prepared, noisy)), prepared.sizes.tolist()
+
+
+def versions() -> dict[str, str]:
+    """Returns the versions of the software that a result depends on."""
+    found = {name.replace("-", "_"): metadata.version(name) for name in _VERSIONED}
+    return {"p2p_labeldp": __version__, "python": platform.python_version(), **found}
+
+
+@dataclass(frozen=True, slots=True)
+class _Shareable:
+    """The events of a run, except those that reveal which member each peer asked.
+
+    Such events would link a report to the owner of its label. The saved run would then guarantee the local epsilon
+    only. Events about the learner's own requests are kept. Of the traffic only the total is kept, because the bytes of
+    one peer depend on whom it called.
+    """
+
+    facts: Iterable[Event]
+
+    def __iter__(self) -> Iterator[Event]:
+        learner: set[str] | None = None
+        traffic: list[Traffic] = []
+        for event in self.facts:
+            if learner is None and isinstance(event, Exchanged):  # the only event whose meaning depends on the learner
+                learner = {other.id for other in self.facts if isinstance(other, Opened)}
+            if isinstance(event, Traffic):
+                traffic.append(event)
+            elif not tells_who_asked_whom(event, learner or set()):
+                yield event
+        if traffic:
+            messages, size = sum(one.messages for one in traffic), sum(one.bytes for one in traffic)
+            yield Traffic(peer="learner", messages=messages, bytes=size)

@@ -1,0 +1,1 @@
+"""What the simulations share. Nothing here can be run."""
