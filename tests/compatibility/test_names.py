@@ -1,15 +1,19 @@
 """Programs that were written for an earlier release find every name, argument, option and setting that they use."""
 
 import functools
-import importlib
+import importlib.util
 import pkgutil
 import re
 import subprocess
 import sys
+from importlib.machinery import SourceFileLoader
 from pathlib import Path
 
 import pytest
 from compatibility import names
+
+import p2p_labeldp
+from p2p_labeldp import _old_names
 
 RELEASED = [line for path in sorted(Path(__file__).parent.glob("released-*")) for line in path.read_text().splitlines()]
 
@@ -122,3 +126,29 @@ def test_every_module_of_a_package_that_replaced_a_module_can_be_imported_first(
     found = importlib.import_module(f"p2p_labeldp.{package}")
     modules = [f"{found.__name__}.{one.name}" for one in pkgutil.iter_modules(found.__path__)]
     subprocess.run([sys.executable, "-c", IMPORT_EACH_FIRST, *modules], check=True)
+
+
+def test_only_modules_with_old_names_have_another_loader_than_pythons():
+    modules = [one.name for one in pkgutil.walk_packages(p2p_labeldp.__path__, "p2p_labeldp.")]
+    wrapped = {name for name in modules if type(importlib.util.find_spec(name).loader) is not SourceFileLoader}
+    assert wrapped == {f"p2p_labeldp.{name}" for name in (*_old_names.DEFINITIONS, *_old_names.REPLACED)}
+
+
+OLD_IMPORTS = """
+import importlib.util
+import p2p_labeldp.api.measuring as new
+import p2p_labeldp.studies.measuring.sweep
+import p2p_labeldp.measuring.kept
+from p2p_labeldp.owndata import reading
+from p2p_labeldp.facts import *
+
+assert callable(new.sweep) and p2p_labeldp.studies.measuring is new
+assert p2p_labeldp.measuring.kept.Kept is new.SavedRows
+assert reading.__name__ == reading.__spec__.name == "p2p_labeldp.data.user_tables.csv_reader"
+assert Fact is Event
+assert importlib.util.find_spec("p2p_labeldp.studies.nothing") is None
+"""
+
+
+def test_old_paths_give_the_new_modules_and_replace_no_function_of_their_package():
+    subprocess.run([sys.executable, "-W", "error", "-c", OLD_IMPORTS], check=True)
