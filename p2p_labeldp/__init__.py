@@ -41,8 +41,8 @@ if TYPE_CHECKING:
     from p2p_labeldp.api.estimator import LabelDPClassifier
     from p2p_labeldp.api.federation import federate
     from p2p_labeldp.api.notebook import account, compare, measure, plan, simulate
-    from p2p_labeldp.api.parties import open_round, take_part
     from p2p_labeldp.api.released_labels import ReleasedLabels, release_labels
+    from p2p_labeldp.api.take_part import open_round, take_part
     from p2p_labeldp.config import Config, load
     from p2p_labeldp.errors import ConfigurationError, LabelDPError
     from p2p_labeldp.experiment import Run, run
@@ -83,8 +83,8 @@ _HOMES = {
     "audit": "api.audits",
     "compare": "api.notebook",
     "federate": "api.federation",
-    "open_round": "api.parties",
-    "take_part": "api.parties",
+    "open_round": "api.take_part",
+    "take_part": "api.take_part",
     "release_labels": "api.released_labels",
     "ReleasedLabels": "api.released_labels",
     "LabelDPClassifier": "api.estimator",

@@ -12,6 +12,7 @@ import os
 from dataclasses import dataclass
 
 from p2p_labeldp.config import Config
+from p2p_labeldp.engines import table
 from p2p_labeldp.protocol.manifest import Deadlines
 
 VIRTUAL_PERIOD_SECONDS = 1.0
@@ -83,11 +84,11 @@ def phases(
     """
     if gossip_period is not None:
         period = gossip_period
-    elif engine == "virtual":
+    elif table.named(engine).has_virtual_network:
         period = VIRTUAL_PERIOD_SECONDS
     else:
         period = max(LEAST_PERIOD_SECONDS, peers / (TICKS_A_CORE * (cores or os.cpu_count() or 1)))
-    processes = peers if engine == "processes" else 0  # with the virtual clock, work takes no time
+    processes = peers if table.named(engine).has_processes else 0  # with the virtual clock, work takes no time
     join, exchange, closing, report = _LOSSY_SECONDS if lossy else (0.0,) * 4
     periods = JOIN_PERIODS + max(0, clusters - FEW_CLUSTERS) / CLUSTERS_A_PERIOD
     return Pace(
@@ -102,7 +103,7 @@ def phases(
 def configured(config: Config, *, peers: int, engine: str, clusters: int, pairs: int = 0) -> Pace:
     """Returns the length of each phase: the value in ``config`` if it is set, otherwise the default of ``phases``. On
     the engine ``processes``, the defaults are extended by the time to compute ``pairs`` pairwise masks."""
-    masking = pairs / PAIRS_A_SECOND if engine == "processes" else 0.0
+    masking = pairs / PAIRS_A_SECOND if table.named(engine).has_processes else 0.0
     given = config.exchange.deadlines
     default = phases(
         peers=peers,

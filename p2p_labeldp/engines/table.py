@@ -15,6 +15,11 @@ class EngineKind(NamedTuple):
     has_processes: bool
     """Whether the peers are processes of the operating system, with sockets and keys."""
 
+    @property
+    def has_virtual_network(self) -> bool:
+        """Whether messages stay in memory, where the clock is virtual and ``[conditions]`` can lose or delay them."""
+        return self.has_peers and not self.has_processes
+
 
 _TABLE = {
     "processes": EngineKind(has_peers=True, has_processes=True),
@@ -29,3 +34,9 @@ def named(engine: str) -> EngineKind:
     if engine not in ENGINES:
         raise ConfigurationError(f"{engine!r} given; it must be one of {', '.join(ENGINES)}", field="engine")
     return _TABLE[engine]
+
+
+def check_peers(engine: str, peers: int | None) -> None:
+    """Refuses a number of peers for each audited round if the engine has none."""
+    if peers is not None and not named(engine).has_peers:
+        raise ConfigurationError(f"{peers} given; it needs --engine processes or --engine virtual", field="peers")

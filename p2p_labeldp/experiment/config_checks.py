@@ -12,7 +12,7 @@ from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_system
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.mechanisms import kinds, randomized_response
+from p2p_labeldp.mechanisms import kinds, no_privacy, randomized_response
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
 from p2p_labeldp.results import central_mechanisms
@@ -46,14 +46,14 @@ def with_kind(config: Config, kind: Kind | None) -> Config:
 
 def check_supported(config: Config, engine: str) -> None:
     kind, has_peers = config.mechanism.kind, table.named(engine).has_peers
-    if engine != "virtual":
+    if not table.named(engine).has_virtual_network:
         config.conditions.refuse()
     if has_peers and kind not in central_mechanisms.RUN_BY_PEERS:
+        keys = " and ".join(map(repr, central_mechanisms.RUN_BY_PEERS))
         raise ConfigurationError(
-            f"{kind!r} given; peers run only 'resampling' and 'masked_counts'; for other kinds add --engine population",
-            field="mechanism.kind",
+            f"{kind!r} given; peers run only {keys}; for other kinds add --engine population", field="mechanism.kind"
         )
-    if kind != central_mechanisms.RESAMPLING and config.exchange.kind == PERMUTE:
+    if kind != kinds.RESAMPLING and config.exchange.kind == PERMUTE:
         raise ConfigurationError(
             f"{PERMUTE!r} given with mechanism.kind {kind!r}, which exchanges nothing; use kind 'resampling'",
             field="exchange.kind",
@@ -76,7 +76,7 @@ def check_supported(config: Config, engine: str) -> None:
 def check_deployable(config: Config) -> None:
     """Refuses an exchange phase that deployed peers would refuse."""
     seconds = config.exchange.deadlines.exchange
-    if config.mechanism.kind == central_mechanisms.RESAMPLING and (seconds or math.inf) < LEAST_EXCHANGE_SECONDS:
+    if config.mechanism.kind == kinds.RESAMPLING and (seconds or math.inf) < LEAST_EXCHANGE_SECONDS:
         raise ConfigurationError(
             f"{seconds:g} given; deployed peers need {LEAST_EXCHANGE_SECONDS:g} seconds or more",
             field="exchange.deadlines.exchange",
@@ -85,7 +85,7 @@ def check_deployable(config: Config) -> None:
 
 def check_shareable(config: Config, own: UserTable | None, seed: int | None) -> None:
     """Refuses to save a user's labels unchanged in a run without a seed, whose files may be shared."""
-    if own is not None and seed is None and config.mechanism.kind == "none":
+    if own is not None and seed is None and config.mechanism.kind == no_privacy.KIND.key:
         raise ConfigurationError(
             "'none' given, which releases the labels of your table unchanged; choose another mechanism or set a seed",
             field="mechanism.kind",

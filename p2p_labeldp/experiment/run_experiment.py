@@ -14,6 +14,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.data.user_tables import TableReading, UserTable
+from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.failed_rounds import missed_deadlines
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event, Exchanged, Opened, Traffic
@@ -143,13 +144,14 @@ def run(
         unverified=not prepared.split.verified,
         reports=played.noisy.reports() if config.output.reports else None,
         notes=[*prepared.notes, *[kind.explanation] * (kind.key == OWN)],
-        clock=config.network.clock if engine == "processes" else None,
+        clock=config.network.clock if engine_table.named(engine).has_processes else None,
         conditions=played.conditions,
         verdict=training.held_out_verdict(
             prepared, model, played.noisy, {one.id: one.flip_probability or 0.0 for one in guarantees["clusters"]}
         ),
     )
     too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())
+    can_fail = engine_table.named(engine).has_peers and not played.conditions
     return Run(
         result=result,
         facts=played.facts if seed is not None else _Shareable(played.facts),
@@ -160,9 +162,7 @@ def run(
         yardsticks=partial(training.baseline_accuracies, prepared) if accuracy.held_out else None,
         reading=prepared.reading,
         mechanism=prepared.mechanism,
-        missed=0
-        if engine == "population" or played.conditions
-        else missed_deadlines(played.facts, too_small=too_small),
+        missed=missed_deadlines(played.facts, too_small=too_small) if can_fail else 0,
     )
 
 

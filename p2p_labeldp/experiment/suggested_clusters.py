@@ -26,6 +26,7 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.clustering import Clustered
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms import kinds, masked_counts
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import largest_flip
 
@@ -62,7 +63,7 @@ class Suggestion:
 
 
 def count_for(
-    rows: int, minimum_size: int, num_classes: int = 2, *, kind: str = "resampling", target_epsilon: float = 1.0
+    rows: int, minimum_size: int, num_classes: int = 2, *, kind: str = kinds.RESAMPLING, target_epsilon: float = 1.0
 ) -> int:
     """Returns the suggested number of clusters.
 
@@ -75,7 +76,7 @@ def count_for(
     """
     most = MOST_MEMBERS if num_classes == 2 else MOST_MEMBERS_OF_CLASSES
     count = max(round(FACTOR * math.sqrt(rows)), rows // most)
-    if kind == "masked_counts":
+    if kind == masked_counts.KIND.key:
         scale = MaskedCounts.calibrated(num_classes=num_classes, epsilon=target_epsilon).noise_scale
         count = max(count, rows // max(LEAST_COUNTED, round(MEMBERS_BY_SCALE * scale)))
     return max(1, min(count, rows // minimum_size))
@@ -89,7 +90,7 @@ def suggest(
     tolerated_loss: float,
     minimum_size: int,
     seed: int,
-    kind: str = "resampling",
+    kind: str = kinds.RESAMPLING,
 ) -> Suggestion:
     """Suggests clusters for the features of the training rows.
 

@@ -16,10 +16,9 @@ from typing import Any
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Counted, Ended, Event, Joined, Ready, Rejected, Reported, Signed, Tallied
+from p2p_labeldp.mechanisms.kinds import RESAMPLING as RESAMPLING
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
-
-RESAMPLING = "resampling"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -144,7 +144,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     peers, features = split.train_features.shape
     with renaming_field({"model": "updates.model"}):
         model = regression.build(chosen.model, features=features, classes=len(split.label_space))
-    if engine != "population" and model.dimension > MAX_DIMENSION:
+    if table.named(engine).has_peers and model.dimension > MAX_DIMENSION:
         raise ConfigurationError(
             f"{chosen.model} has {model.dimension} parameters here, but peers can send at most {MAX_DIMENSION}; use a "
             "smaller model or the population engine",
@@ -183,7 +183,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
     if chosen.masked:
         masked = masking.average_of(config, planned, dimension=model.dimension, sigma=noise.sigma)
     shift, scale = _public_scale(split.test_features)
-    busy = engine == "processes"
+    busy = table.named(engine).has_processes
     terms = FederationTerms(
         model=chosen.model,
         classes=split.label_space.classes,
@@ -250,12 +250,13 @@ def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event
     Raises:
         TransportError: The processes could not be started.
     """
+    engine = table.named(prepared.engine)
     if prepared.masked is not None:
         masked = MaskedRun(prepared.study, prepared.masked)
-        return masked.population(on_fact) if prepared.engine == "population" else masked.virtual(on_fact)
-    if prepared.engine == "population":
+        return masked.virtual(on_fact) if engine.has_peers else masked.population(on_fact)
+    if not engine.has_peers:
         return population.play(prepared.study)
-    if prepared.engine == "virtual":
+    if engine.has_virtual_network:
         result = virtual.play(prepared.study)
         for event in result.facts:
             on_fact(event)
@@ -306,7 +307,7 @@ def conclude(prepared: Prepared, played: Trained) -> FederatedResult:
         config_hash=config_hash(prepared.config),
         seed=prepared.study.seed,
         complete=played.model.complete,
-        clock=prepared.config.network.clock if prepared.engine == "processes" else None,
+        clock=prepared.config.network.clock if table.named(prepared.engine).has_processes else None,
     )
 
 

@@ -9,6 +9,7 @@ import msgspec
 from p2p_labeldp.accounting import gaussian_shares
 from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA
 from p2p_labeldp.config import Config, Updates
+from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP, Group
 from p2p_labeldp.updates.accounting.epsilon import Rounds
@@ -27,7 +28,7 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
     Raises:
         ConfigurationError: The engine or a setting cannot be combined with masks.
     """
-    if engine == "processes" or (engine == "virtual" and peers > MAX_GROUP):
+    if table.named(engine).has_processes or (table.named(engine).has_peers and peers > MAX_GROUP):
         raise ConfigurationError(
             "not supported with this engine and number of peers; add --engine population, or --engine virtual for up "
             f"to {MAX_GROUP} peers",

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 import typer
 from typer.core import TyperCommand
 
+from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -84,7 +85,7 @@ def check_watchable(place: str | None, engine: str) -> None:
     Raises:
         ConfigurationError: The engine is not ``processes``.
     """
-    if place is not None and engine != "processes":
+    if place is not None and not table.named(engine).has_processes:
         raise ConfigurationError(
             f"given, but a round of the {engine} engine ends at once; use --engine processes", field=OPTION
         )

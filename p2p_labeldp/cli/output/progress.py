@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import IO, TYPE_CHECKING
 
+from p2p_labeldp.engines import table
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Event, Listening, Ready, Reported
 
@@ -56,7 +57,7 @@ class ProgressLine:
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """Prints the size of the round that begins."""
-        clock = f", with the {pace.clock} clock" if engine == "processes" else ""
+        clock = f", with the {pace.clock} clock" if table.named(engine).has_processes else ""
         self._peers = peers
         self._updated = self._clock()
         self._say(f"{peers} peers in {clusters} cluster{'' if clusters == 1 else 's'}, on the {engine} engine{clock}")

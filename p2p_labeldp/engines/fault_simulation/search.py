@@ -60,10 +60,10 @@ def draw(seed: int, preset: str, *, mechanism: str, early_endings: bool) -> Scen
     Raises:
         ConfigurationError: The preset or mechanism is unknown, or the seed is out of range.
     """
-    if mechanism not in ("resampling", "masked_counts"):
-        raise ConfigurationError(f"{mechanism!r} given; it must be resampling or masked_counts", field="--mechanism")
-    chosen = scenario.draw if mechanism == "resampling" else sum_scenario.draw
-    return chosen(seed, preset, early_endings=early_endings)
+    draws = {"resampling": scenario.draw, "masked_counts": sum_scenario.draw}
+    if mechanism not in draws:
+        raise ConfigurationError(f"{mechanism!r} given; it must be {' or '.join(draws)}", field="--mechanism")
+    return draws[mechanism](seed, preset, early_endings=early_endings)
 
 
 def play(drawn: Scenario) -> ScenarioResult:
