@@ -25,7 +25,7 @@ import numpy as np
 from scipy import stats
 
 import p2p_labeldp
-from p2p_labeldp.auditing.umbrella import by_umbrella_sampling
+from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
 from p2p_labeldp.engines.population_source import PopulationSource
 
 FAULTS = Path(__file__).parents[1] / "tests" / "auditing" / "planted_faults.py"

@@ -18,8 +18,8 @@ from p2p_labeldp.api.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, au
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
+from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
-from p2p_labeldp.auditing.umbrella import STEPS, check_steps
 from p2p_labeldp.engines import peer_source, population_source
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError

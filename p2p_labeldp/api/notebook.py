@@ -29,7 +29,7 @@ from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
-from p2p_labeldp.auditing.umbrella import STEPS
+from p2p_labeldp.auditing.error_bars.umbrella import STEPS
 from p2p_labeldp.engines.peer_source import PEERS
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import own_table

@@ -5,9 +5,7 @@ This package never imports ``accounting``: an audit that used the accountant it 
 audit              one audit: lower bound and verdict
 lower_bound        Clopper-Pearson bounds on epsilon; ``LowerBound`` is a type of its own, never printed as
                    a guarantee
-estimate           measured epsilon with a confidence interval, from one of the next two
-umbrella           umbrella sampling over a mechanism's random draws, which ``tape`` records and replays
-flip_rate          the flip rate of real peers, and the epsilon that follows from it
+error_bars         measured epsilon with a confidence interval, for ``measure`` and ``audit``
 distinguisher      expected distributions, and the event that best separates two neighbouring data sets
 observations       rounds as arrays, and the interface of engines for audits
 transcripts        rounds from the events of any engine

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from p2p_labeldp.auditing.estimate import FLIP_RATE, UMBRELLA_SAMPLING
+from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, UMBRELLA_SAMPLING
 from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
 
 METHODS = {

@@ -28,10 +28,10 @@ from p2p_labeldp.api.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, au
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.auditing.audit import Audit
+from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE
 from p2p_labeldp.auditing.mechanism import Mechanism as OwnMechanism
 from p2p_labeldp.auditing.observations import Array
-from p2p_labeldp.auditing.umbrella import STEPS, check_steps
 from p2p_labeldp.config import Clusters, Config, Mechanism, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.user_tables import UserTable

@@ -15,10 +15,10 @@ import numpy as np
 
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing import audit as audits
-from p2p_labeldp.auditing.estimate import Estimate, NoInterval
-from p2p_labeldp.auditing.flip_rate import by_flip_rate
+from p2p_labeldp.auditing.error_bars.estimate import Estimate, NoInterval
+from p2p_labeldp.auditing.error_bars.flip_rate import by_flip_rate
+from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
 from p2p_labeldp.auditing.mechanism import Mechanism, Source
-from p2p_labeldp.auditing.umbrella import by_umbrella_sampling
 from p2p_labeldp.engines import population_source
 from p2p_labeldp.engines.peer_source import NetworkSource
 

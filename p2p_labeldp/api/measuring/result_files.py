@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.api.measuring.row import Row, plain
-from p2p_labeldp.auditing.estimate import FLIP_RATE
+from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE
 from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.measurements import percent
 

@@ -11,9 +11,9 @@ from auditing import planted_faults
 from auditing.planted_faults import Correct
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing.distinguisher import expected_attack
-from p2p_labeldp.auditing.estimate import NoInterval
-from p2p_labeldp.auditing.tape import Tape
-from p2p_labeldp.auditing.umbrella import by_umbrella_sampling
+from p2p_labeldp.auditing.error_bars.estimate import NoInterval
+from p2p_labeldp.auditing.error_bars.tape import Tape
+from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
 from p2p_labeldp.engines.population_source import PopulationSource
 from p2p_labeldp.mechanisms import randomized_response, resampling
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 import numpy as np
 
 from p2p_labeldp.auditing.distinguisher import expected_attack
-from p2p_labeldp.auditing.estimate import FLIP_RATE, Estimate, NoInterval
+from p2p_labeldp.auditing.error_bars.estimate import FLIP_RATE, Estimate, NoInterval
 from p2p_labeldp.auditing.observations import Array, Rounds
 from p2p_labeldp.randomness import FLIP_WORD, MATE_WORD
 

@@ -24,10 +24,10 @@ from scipy import ndimage, special
 
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.distinguisher import Direction, Reals, TailEvent, expected_attack, ones_distribution
-from p2p_labeldp.auditing.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval
+from p2p_labeldp.auditing.error_bars.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval
+from p2p_labeldp.auditing.error_bars.tape import Tape
 from p2p_labeldp.auditing.mechanism import Mechanism
 from p2p_labeldp.auditing.observations import Array
-from p2p_labeldp.auditing.tape import Tape
 from p2p_labeldp.errors import ConfigurationError, check_integer
 
 STEPS = 300_000
