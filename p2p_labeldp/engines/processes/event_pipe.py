@@ -29,12 +29,9 @@ PIECE_BYTES = select.PIPE_BUF - 32  # process ids have 10 digits or fewer
 class EventPipe:
     """Writes events as JSON lines. Call it with each event, while an event loop runs.
 
-    An event is written before its peer continues, so it is not lost if the process crashes. But each write wakes the
-    launcher, which costs as much as a signature. So the most frequent events, those about requests and new peer
-    records, are buffered until another kind of event follows or ``WAIT_SECONDS`` have passed.
-
-    Args:
-        fd: File descriptor of the pipe.
+    An event is written before its peer continues, so it is not lost if the process crashes. To save system calls, the
+    most frequent events are buffered until another kind follows or ``WAIT_SECONDS`` have passed. These are the events
+    about requests and new peer records.
     """
 
     def __init__(self, fd: int) -> None:

@@ -46,4 +46,5 @@ def expected_rosters(study: LocalRound) -> ExpectedRosters | None:
         return None
     counts = np.bincount(Clustering.from_payload(terms.clustering).assign(study.features))
     sizes = sorted({int(count) for count in counts if count >= max(2, terms.minimum_size)})
+    roster.plan_together(sizes, terms)
     return ExpectedRosters(terms.target_epsilon, tuple(roster.plan_for(size, terms) for size in sizes))

@@ -36,6 +36,11 @@ class Answer:
     body: bytes
 
 
+class _Request(aiohttp.ClientRequest):
+    def update_auto_headers(self, skip_auto_headers: object) -> None:
+        """Adds no Accept, Accept-Encoding or User-Agent. aiohttp's own option for that copies each header twice."""
+
+
 def open_session(
     *,
     local_host: str | None = None,
@@ -67,7 +72,7 @@ def open_session(
         cookie_jar=aiohttp.DummyCookieJar(),
         auto_decompress=False,
         trust_env=False,  # no proxies, no passwords from ~/.netrc
-        skip_auto_headers=("Accept", "Accept-Encoding", "User-Agent"),
+        request_class=_Request,
         timeout=aiohttp.ClientTimeout(),
         max_line_size=MAX_FIELD_BYTES,
         max_field_size=MAX_FIELD_BYTES,
@@ -126,19 +131,19 @@ async def post(
 async def _read(response: aiohttp.ClientResponse, longest: int) -> Answer:
     """Reads a response. Raises ``Unreadable`` for a repeated header field, or an encoded or too long body."""
     fields, length = response.headers, response.content_length
-    if (name := repeated_field(fields)) is not None:
+    by_name = {name.lower(): value for name, value in fields.items()}
+    if len(by_name) < len(fields) and (name := repeated_field(fields)) is not None:
         raise Unreadable(f"the field {name} is repeated")
     if is_encoded(fields):
         raise Unreadable("the body is encoded, which is not supported")
     if length is not None and length > longest:
         raise Unreadable(f"body of {length} bytes; at most {longest} are accepted")
-    pieces, size = [], 0
-    async for piece in response.content.iter_any():
-        size += len(piece)
-        if size > longest:
+    body = bytearray()
+    while not response.content.at_eof():
+        body += await response.content.readany()
+        if len(body) > longest:
             raise Unreadable(f"body of more than {longest} bytes")
-        pieces.append(piece)
-    return Answer(response.status, {name.lower(): value for name, value in fields.items()}, b"".join(pieces))
+    return Answer(response.status, by_name, bytes(body))
 
 
 @lru_cache(maxsize=CACHED_URLS)
