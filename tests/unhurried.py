@@ -16,5 +16,5 @@ DEADLINES = ("--set=exchange.deadlines.join=300", "--set=exchange.deadlines.clos
 SETTINGS = ("--set=exchange.quorum=3", *DEADLINES)
 
 if __name__ == "__main__":
-    timetable.LEAST_EXCHANGE_SECONDS = EXCHANGE_SECONDS
+    timetable.LEAST_LOOPBACK_SECONDS = EXCHANGE_SECONDS
     sys.exit(main(sys.argv[1:]))

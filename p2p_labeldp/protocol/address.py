@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from functools import lru_cache
 from typing import Protocol, TypeAlias
 
@@ -74,6 +75,13 @@ def _ip(host: str) -> str:
             field="address",
         )
     return f"[{host}]" if address.version == 6 else host
+
+
+def is_loopback(host: str) -> bool:
+    """Whether only this computer can reach the host."""
+    with suppress(ValueError):
+        return ipaddress.ip_address(host).is_loopback
+    return host == "localhost"
 
 
 def format_address(place: Address) -> str:

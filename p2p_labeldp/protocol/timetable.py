@@ -29,6 +29,9 @@ LEAST_EXCHANGE_SECONDS = 6.0  # room for several tries of a call, and for a peer
 LOCAL_EXCHANGE_TIMES = 1.5
 SHORT_EXCHANGE_TIMES, SHORT_EXCHANGE_SECONDS = 3.0, 14.0  # up to this length, a larger margin costs little time
 LEAST_LOCAL_EXCHANGE_SECONDS = LEAST_EXCHANGE_SECONDS
+# Between loopback addresses no call is lost, so a deployment needs no room for further tries. Its peers share one disk,
+# and write four times as often in the exchange as for their rosters. If these were slow, the usual minimum stays.
+LOOPBACK_TIMES, LEAST_LOOPBACK_SECONDS = 4.0, 2.0
 EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of a member's six requests; the learner sends each member the timetable too
 REPORT_TIMES, LEAST_REPORT_SECONDS = 0.4, 0.5
 
@@ -44,7 +47,14 @@ _decoder = msgspec.msgpack.Decoder(Timetable)
 
 
 def make(
-    opened: OpenedManifest, *, now: float, delivery: float, keys: KeyRing, members: int = 0, acceptance: float = 0.0
+    opened: OpenedManifest,
+    *,
+    now: float,
+    delivery: float,
+    keys: KeyRing,
+    members: int = 0,
+    acceptance: float = 0.0,
+    loopback: bool = False,
 ) -> tuple[bytes, Deadlines] | None:
     """Signs a timetable. Returns None if it would not end every phase before the manifest does.
 
@@ -55,13 +65,18 @@ def make(
         keys: The learner's keys.
         members: Number of members of all clusters.
         acceptance: Seconds until most members had accepted their rosters.
+        loopback: Whether all members have loopback addresses.
     """
     latest = opened.manifest.deadlines
     took = max(delivery, acceptance)
-    short = min(SHORT_EXCHANGE_TIMES * took, SHORT_EXCHANGE_SECONDS)
-    needed = max(LEAST_LOCAL_EXCHANGE_SECONDS, short, LOCAL_EXCHANGE_TIMES * took)
-    if not opened.manifest.study:  # never shorter than in a local run, which would otherwise predict too many reports
-        needed = max(needed, LEAST_EXCHANGE_SECONDS, EXCHANGE_TIMES * delivery)
+    needed = max(min(SHORT_EXCHANGE_TIMES * took, SHORT_EXCHANGE_SECONDS), LOCAL_EXCHANGE_TIMES * took)
+    if opened.manifest.study:
+        needed = max(needed, LEAST_LOCAL_EXCHANGE_SECONDS)
+    else:  # over a network never shorter than in a local run, which would otherwise predict too many reports
+        least = LEAST_EXCHANGE_SECONDS
+        if loopback:
+            least = max(LEAST_LOOPBACK_SECONDS, min(least, LOOPBACK_TIMES * took))
+        needed = max(needed, least, EXCHANGE_TIMES * delivery)
     for_all = min(EXCHANGE_SECONDS_A_MEMBER * members, latest.exchange - latest.join)
     exchange = now + max(needed, for_all)
     closing = exchange + latest.closing - latest.exchange

@@ -30,7 +30,7 @@ ROUND = {"classes": CLASSES, "epsilon": 1.0, "peers": 3, "listen": ANY_PORT, "se
 @pytest.fixture(autouse=True)
 def _folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(timetable, "LEAST_EXCHANGE_SECONDS", unhurried.EXCHANGE_SECONDS)
+    monkeypatch.setattr(timetable, "LEAST_LOOPBACK_SECONDS", unhurried.EXCHANGE_SECONDS)
 
 
 def peer(i, learner, **more):

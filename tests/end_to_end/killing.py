@@ -37,7 +37,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Ended, Event
 from p2p_labeldp.network import http, learner, store
 from p2p_labeldp.network.stop_signals import Stopping
-from p2p_labeldp.protocol import stored_events, wire
+from p2p_labeldp.protocol import stored_events, timetable, wire
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Ask
 from p2p_labeldp.protocol.round_outcome import Collected
@@ -233,6 +233,7 @@ class Round:
         return command(["peer", *arguments])
 
     def _learn(self) -> int:
+        timetable.LEAST_LOOPBACK_SECONDS = timetable.LEAST_EXCHANGE_SECONDS  # time for killed peers to come back
         clustering = Clustering(mean=[0.0], scale=[1.0], centroids=[[0.0]], cluster_of_centroid=[0])
         terms = RoundParameters(
             classes=("no", "yes"),

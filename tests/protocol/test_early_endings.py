@@ -11,11 +11,13 @@ from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import timetable
+from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.learner import early_endings
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.messages import Answer, Ask, Begin, GetManifest, Probe, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.probes import Calls
 from p2p_labeldp.protocol.peer.report_phase import ReportPhase
+from protocol import deployed_rounds
 from protocol.scenes import Scene
 
 SIZES = 12, 8
@@ -268,6 +270,26 @@ def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, 
     opened = replace(parties.opened, manifest=msgspec.structs.replace(parties.opened.manifest, study=local))
     _, ends = timetable.make(opened, now=1.0, delivery=0.8 * took, acceptance=took, keys=parties.learner_keys)
     assert ends.exchange - 1 == seconds
+
+
+@pytest.mark.parametrize(
+    ("local", "took", "seconds"), [(False, 0.1, 2), (False, 1, 4), (False, 1.75, 6), (False, 3, 9), (True, 0.1, 6)]
+)
+def test_on_loopback_only_a_deployment_with_quick_rosters_has_a_shorter_exchange(study_of, local, took, seconds):
+    parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
+    opened = replace(parties.opened, manifest=msgspec.structs.replace(parties.opened.manifest, study=local))
+    _, ends = timetable.make(opened, now=1.0, delivery=0.1, acceptance=took, keys=parties.learner_keys, loopback=True)
+    assert ends.exchange - 1 == seconds
+
+
+@pytest.mark.parametrize(("third", "short"), [("::1", True), ("localhost", True), ("192.0.2.1", False), ("p", False)])
+def test_one_member_on_another_computer_keeps_the_room_for_lost_calls(third, short, monkeypatch):
+    hosts = zip(deployed_rounds.KEYS, ("127.0.0.1", "127.0.0.2", third), strict=True)
+    monkeypatch.setattr(deployed_rounds, "ADDRESSES", tuple(Address(keys.peer_id, host, 1) for keys, host in hosts))
+    played = deployed_rounds.Round(quorum=3)
+    assert played.play() == Outcome.REPORTED
+    (committed,), (ready,) = played.of_first(events.Committed), played.of_first(events.Ready)
+    assert (ready.at - committed.at < timetable.LEAST_EXCHANGE_SECONDS) is short
 
 
 @pytest.mark.parametrize("limit", [3, PEERS])

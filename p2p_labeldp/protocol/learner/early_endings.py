@@ -14,7 +14,7 @@ import msgspec
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.protocol import timetable
-from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.address import Address, is_loopback
 from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of
 from p2p_labeldp.protocol.learner.cluster_roster import ClusterRoster
 from p2p_labeldp.protocol.machine import StateMachine
@@ -141,6 +141,7 @@ class EarlyEndings:
                 keys=self._keys,
                 members=len(self._accepted),
                 acceptance=acceptance,
+                loopback=all(is_loopback(member.host) for _, members in self._clusters for member in members),
             )
         self._clusters = []
         if signed is None:
