@@ -8,7 +8,7 @@ of 1e-4. The accountant here covers or bounds all label counts in both direction
 
 from __future__ import annotations
 
-import sys
+import argparse
 import time
 from collections.abc import Callable
 from itertools import product
@@ -56,4 +56,6 @@ def main(long: bool) -> None:
 
 
 if __name__ == "__main__":
-    main("--long" in sys.argv[1:])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--long", action="store_true", help="also clusters of 100,000 and 1,000,000 members")
+    main(parser.parse_args().long)

@@ -1,18 +1,17 @@
 """Cost of security: a signed POST request compared with its unavoidable parts, both sides in one process.
 
 The floor consists of two Ed25519 signatures, two verifications, and a POST with aiohttp on a new connection (a handler
-that returns the body, and a session with ``force_close``). The package's own exchange does not use aiohttp, so it can
-be below the floor. Expected: at most 1.5 times the floor, in CPU time, which other programs on the computer hardly
-change.
+that returns the body, and a session with ``force_close``). Expected: at most 1.5 times the floor, in CPU time, which
+other programs on the computer hardly change.
 
     python benchmarks/crypto_cost.py [exchanges]
 """
 
 from __future__ import annotations
 
+import argparse
 import asyncio
 import os
-import sys
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -135,4 +134,6 @@ def main(repeats: int) -> None:
 
 
 if __name__ == "__main__":
-    main(int(sys.argv[1]) if len(sys.argv) > 1 else 300)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("exchanges", type=int, nargs="?", default=300, help="number of requests")
+    main(parser.parse_args().exchanges)

@@ -26,7 +26,7 @@ from collections.abc import Callable
 
 import aiohttp
 from aiohttp import web
-from packed_peers import study_of
+from packed_peers import local_round
 
 from p2p_labeldp import randomness
 from p2p_labeldp.crypto import Keys, SigningKey
@@ -110,26 +110,26 @@ async def floor(peers: int, asks: float, reports: float) -> float:
     return took / peers
 
 
-async def play(study: LocalRound, *, sink: Callable[[Event], None]) -> None:
+async def play(local: LocalRound, *, sink: Callable[[Event], None]) -> None:
     """Runs the whole round in this process."""
-    block = loopback_addresses.claim(len(study) + 1)
+    block = loopback_addresses.claim(len(local) + 1)
     host, port = block.address(0)
     learner, stopped = Keys(os.urandom(32)), asyncio.Event()
     announced: asyncio.Future[Address] = asyncio.get_running_loop().create_future()
 
     async def terms() -> RoundParameters:
-        return study.terms
+        return local.terms
 
     serving = asyncio.create_task(
         serve(terms, keys=learner, host=host, port=port, sink=sink, announce=announced.set_result, stopped=stopped)
     )
     where = await announced
-    rings = [Keys(randomness.replay(study.seed, i).identity()) for i in range(len(study))]
+    rings = [Keys(randomness.replay(local.seed, i).identity()) for i in range(len(local))]
     specs = peer_specs(
-        study,
-        secrets=[None] * len(study),
+        local,
+        secrets=[None] * len(local),
         ids=[ring.peer_id for ring in rings],
-        places=[block.address(i + 1) for i in range(len(study))],
+        places=[block.address(i + 1) for i in range(len(local))],
         learner=Address(where.peer_id, where.host, where.port),
     )
     await run_peers([of_study(spec, ring) for spec, ring in zip(specs, rings, strict=True)], sink)
@@ -157,12 +157,12 @@ async def measure(peers: int, slow: float) -> tuple[float, list[float], dict[str
         if isinstance(event, Opened):
             opened.set()
 
-    study = study_of(peers, per_process=peers, deadlines=DEADLINES, gossip_period=GOSSIP_PERIOD)
-    study = dataclasses.replace(study, terms=study.terms.slowed(slow))
-    round_ = asyncio.create_task(play(study, sink=sink))
+    local = local_round(peers, per_process=peers, deadlines=DEADLINES, gossip_period=GOSSIP_PERIOD)
+    local = dataclasses.replace(local, terms=local.terms.slowed(slow))
+    round_ = asyncio.create_task(play(local, sink=sink))
     await opened.wait()
     loop = asyncio.get_running_loop()
-    start, d = loop.time(), study.terms.deadlines
+    start, d = loop.time(), local.terms.deadlines
     asks, reports = (ASK_SHARES[1] - ASK_SHARES[0]) * (d.exchange - d.join), d.report - d.closing
 
     async def until(at: float) -> None:

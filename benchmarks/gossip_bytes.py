@@ -120,7 +120,7 @@ class World:
         centres = np.array([[100.0 * i, 0.0] for i in range(count)])
         features = centres[self._cluster_of]
         clustering = Clustering(mean=[0.0, 0.0], scale=[1.0, 1.0], centroids=centres, cluster_of_centroid=range(count))
-        study = LocalRound(
+        local = LocalRound(
             terms=RoundParameters(
                 classes=("no", "yes"),
                 clustering=clustering.to_payload(),
@@ -139,7 +139,7 @@ class World:
         )
         learner, round_keys = Keys(b"L" * 32), Keys(b"R" * 32)
         self._learner = learner.peer_id
-        terms = study.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
+        terms = local.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
         envelope = manifest.sign(terms, learner)
         self._opened = manifest.open_manifest(envelope, keys=learner, learner=learner.peer_id)
         self._collector = Collector(
@@ -154,7 +154,7 @@ class World:
         self._rings = [Counted(randomness.replay(seed, i).identity()) for i in range(self.peers)]
         places = [(f"127.1.{i // 250}.{i % 250}", 7400) for i in range(self.peers)]
         ids = [ring.peer_id for ring in self._rings]
-        specs = peer_specs(study, secrets=[None] * len(study), ids=ids, places=places, learner=where)
+        specs = peer_specs(local, secrets=[None] * len(local), ids=ids, places=places, learner=where)
         self._ordinal = {ring.peer_id: i for i, ring in enumerate(self._rings)}
         for spec, ring in zip(specs, self._rings, strict=True):
             self._network.at(JOIN_SPREAD_SECONDS * self._faults.random(), partial(self._join, spec, ring))
@@ -185,10 +185,10 @@ class World:
             if learners:
                 self.bytes["learner's records"] += len(envelope)
                 continue
-            mates = self._cluster_of[self._ordinal[receiver]] == self._cluster_of[self._signer(envelope)]
+            same_cluster = self._cluster_of[self._ordinal[receiver]] == self._cluster_of[self._signer(envelope)]
             seen = self._seen[receiver]
-            self.bytes[("again" if envelope in seen else "first") if mates else "elsewhere"] += len(envelope)
-            if mates and envelope not in seen:
+            self.bytes[("again" if envelope in seen else "first") if same_cluster else "elsewhere"] += len(envelope)
+            if same_cluster and envelope not in seen:
                 seen.add(envelope)
                 self.whole[receiver] = now
         self.bytes["digests"] += total

@@ -31,9 +31,9 @@ def main() -> int:
         settings = [*ROUNDS[mechanism], f"conditions.message_loss={loss}", f"conditions.delay={delay}"]
         shares, messages = [], []
         for seed in range(given.seeds):
-            study = experiment.prepare(config.load("breast-cancer", settings), engine="virtual", seed=seed).study
-            played = virtual.play(study)
-            shares.append(len(played.collected.reports) / len(study))
+            local = experiment.prepare(config.load("breast-cancer", settings), engine="virtual", seed=seed).study
+            played = virtual.play(local)
+            shares.append(len(played.collected.reports) / len(local))
             messages.append(played.messages or 0)
         missed |= fmean(shares) < TARGETS[loss]
         print(

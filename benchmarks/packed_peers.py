@@ -36,7 +36,7 @@ CLUSTER_SIZE = 100
 DEGREE = 4
 
 
-def study_of(
+def local_round(
     peers: int,
     *,
     per_process: int,
@@ -87,7 +87,7 @@ def main() -> int:
     parser.add_argument("--slow", type=float, default=1.0, help="factor for the length of each phase")
     parser.add_argument("--graph", default="seeds", choices=("seeds", "random_regular"), help="of first contacts")
     options = parser.parse_args()
-    chosen = study_of(options.peers, per_process=options.per_process, graph=options.graph)
+    chosen = local_round(options.peers, per_process=options.per_process, graph=options.graph)
     chosen = dataclasses.replace(
         chosen, terms=chosen.terms.slowed(options.slow), simulated_clock=options.clock == "simulated"
     )

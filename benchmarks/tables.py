@@ -12,8 +12,8 @@ floor is reading the file plus fitting, so compare the ratio: seconds depend on 
 
 from __future__ import annotations
 
+import argparse
 import csv
-import sys
 import tempfile
 import time
 from pathlib import Path
@@ -74,4 +74,6 @@ def main(name: str) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1] if len(sys.argv) > 1 else "census")
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("table", nargs="?", choices=("census", "large", "wide"), default="census")
+    main(parser.parse_args().table)

@@ -44,7 +44,7 @@ ROUND_OF_THE_FLOOR = (300, 100)  # number of peers, size of a cluster
 FLOOR_MESSAGES = 100_000
 
 
-def study(peers: int, size: int, seed: int = 1) -> LocalRound:
+def local_round(peers: int, size: int, seed: int = 1) -> LocalRound:
     """Returns peers in clusters of one size."""
     count = max(peers // size, 1)
     clusters = np.minimum(np.arange(peers) // size, count - 1)
@@ -83,7 +83,7 @@ def exchanges() -> list[tuple[AnyMessage, AnyMessage]]:
 
     StateMachine.answered = noted  # type: ignore[method-assign]  # records messages during one round
     try:
-        virtual.play(study(*ROUND_OF_THE_FLOOR))
+        virtual.play(local_round(*ROUND_OF_THE_FLOOR))
     finally:
         StateMachine.answered = answered  # type: ignore[method-assign]  # restores the method
     return found
@@ -161,7 +161,7 @@ def main() -> None:
     tell("engine", engine(said))
     for peers in given.peers:
         for size in given.sizes:
-            chosen = study(peers, size)
+            chosen = local_round(peers, size)
             start = time.process_time()
             played = virtual.play(chosen)
             spent = time.process_time() - start

@@ -22,7 +22,7 @@ the distribution tests with probability 10^-9.
 
     python simulations/audit_sandwich.py [--quick] [--out simulations/results]
 
-writes audit_sandwich.csv, .png and .svg (with --quick audit_sandwich_quick.*) and exits with 1 if a cell is not in
+writes audit_sandwich.csv and .svg (with --quick audit_sandwich_quick.*) and exits with 1 if a cell is not in
 order. It takes about five minutes on one core, with --quick a few seconds.
 """
 
@@ -36,7 +36,7 @@ from dataclasses import asdict, dataclass
 import numpy as np
 
 import p2p_labeldp
-from lib.frame import Study
+from lib.frame import Simulation
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.auditing.audit import SHOWN_LABELS, nobody_or_everybody, tally
 from p2p_labeldp.auditing.conformance import conformance
@@ -122,7 +122,7 @@ def cells(size: int, flip: float, rounds: int) -> Iterator[Cell]:
         )
 
 
-def draw(table: list[Cell], study: Study) -> None:
+def draw(table: list[Cell], simulation: Simulation) -> None:
     """Draws one panel for each flip probability, with the intervals [lower, exact] for both deltas and the local
     epsilon."""
     flips = sorted({cell.flip_probability for cell in table}, reverse=True)
@@ -130,7 +130,7 @@ def draw(table: list[Cell], study: Study) -> None:
         "1/s^2": ("tab:blue", 0.93, r"$\delta = 1/s^2$"),
         "1/(10 s)": ("tab:orange", 1.08, r"$\delta = 1/(10\,s)$"),
     }
-    with study.figure(1, len(flips), size=(11, 3.8)) as (figure, axes):
+    with simulation.figure(1, len(flips), size=(11, 3.8)) as (figure, axes):
         for axis, flip in zip(axes, flips, strict=True):
             chosen = [cell for cell in table if cell.flip_probability == flip]
             axis.axhline(chosen[0].local_epsilon, color="0.4", linestyle="--", label=r"local, $\ln((1-f)/f)$")
@@ -156,8 +156,8 @@ def draw(table: list[Cell], study: Study) -> None:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="20,000 rounds, three sizes")
-    sizes, rounds = ((10, 50, 200), 20_000) if study.quick else (SIZES, 1_000_000)
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="20,000 rounds, three sizes")
+    sizes, rounds = ((10, 50, 200), 20_000) if simulation.quick else (SIZES, 1_000_000)
     table = []
     for flip in FLIPS:
         for size in sizes:
@@ -169,15 +169,15 @@ def main() -> int:
                     f"expected {cell.expected_epsilon_lower:7.4f}  conformance {cell.conformance_verdict}",
                     flush=True,
                 )
-    study.write_table(asdict(cell) for cell in table)
-    draw(table, study)
+    simulation.write_table(asdict(cell) for cell in table)
+    draw(table, simulation)
     for rule in sorted({cell.delta_rule for cell in table}):
         half = [cell.reaches_half for cell in table if cell.delta_rule == rule]
         print(f"delta {rule}: {sum(half)} of {len(half)} cells reach half of the exact epsilon")
     gap = max(math.fabs(cell.epsilon_lower - cell.expected_epsilon_lower) for cell in table)
     print(f"measured minus expected: {gap:.3f} at most")
     wrong = (cell for cell in table if not cell.ordered or cell.conformance_verdict != "pass")
-    return study.verdict(
+    return simulation.verdict(
         (f"f {cell.flip_probability:g} s {cell.cluster_size} delta {cell.delta_rule}: not in order" for cell in wrong),
         held=f"{len(table)} cells in order",
     )

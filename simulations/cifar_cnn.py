@@ -33,7 +33,7 @@ Tolerances of the accuracy, set before the run:
 
     OPENBLAS_NUM_THREADS=1 python simulations/cifar_cnn.py [--quick] [--data-dir DIR] [--parts DIR] [--out DIR]
 
-writes cifar_cnn.csv, .png and .svg (with --quick cifar_cnn_quick.*) and exits with 1 if a claim fails. It needs JAX
+writes cifar_cnn.csv and .svg (with --quick cifar_cnn_quick.*) and exits with 1 if a claim fails. It needs JAX
 (extra ``jax``). With --parts, an interrupted run continues with the curve that it was computing. It takes twenty
 minutes of CPU time, .65 s per round, with the environment variables that ``mnist_cnn.py`` names.
 """
@@ -46,9 +46,9 @@ from pathlib import Path
 import numpy as np
 import numpy.typing as npt
 
-from lib.frame import Study
+from lib.frame import Simulation
+from lib.network_curves import FOLDERS, QUICK, run
 from lib.network_rounds import Data, Plan
-from lib.network_study import FOLDERS, QUICK, run
 from lib.network_table import Claims
 from p2p_labeldp.data.datasets import read_images
 from p2p_labeldp.updates.models.networks import CIFAR, CIFAR_PARAMETERS
@@ -97,9 +97,9 @@ def load(folder: Path | None) -> Data:
 
 def main() -> int:
     """Runs all curves, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick=QUICK, folders=FOLDERS)
-    data = load(study.folders["data-dir"])
-    return run(study, PLAN, data, claims=CLAIMS, title="CIFAR-10, 1,068,298 parameters")
+    simulation = Simulation.from_command_line(__file__, __doc__, quick=QUICK, folders=FOLDERS)
+    data = load(simulation.folders["data-dir"])
+    return run(simulation, PLAN, data, claims=CLAIMS, title="CIFAR-10, 1,068,298 parameters")
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ event is not the best one.
 
     python simulations/coalitions.py [--quick] [--out simulations/results]
 
-writes coalitions.csv, .png and .svg (with --quick coalitions_quick.*) and exits with 1 if a claim fails. It takes about
+writes coalitions.csv and .svg (with --quick coalitions_quick.*) and exits with 1 if a claim fails. It takes about
 two minutes on one core, with --quick about ten seconds.
 """
 
@@ -41,7 +41,7 @@ import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
-from lib.frame import Study, legend_below
+from lib.frame import Simulation, legend_below
 from p2p_labeldp.accounting import coalition
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.auditing.lower_bound import Tally, lower_bound
@@ -52,7 +52,7 @@ SEED = 40
 CONFIDENCE = 0.99
 SIZES = (20, 100, 1000)
 FLIPS = (0.1, 0.01)
-MATES = (0, 1, 2, 5, 10)
+COLLUDERS = (0, 1, 2, 5, 10)
 ROUNDS = {20: 200_000, 100: 200_000, 1000: 100_000}
 QUICK_ROUNDS = 4000
 BLOCK = 1_000_000  # labels that are simulated at a time
@@ -122,7 +122,7 @@ def play(size: int, flip: float, rounds: int, *, victim: int, number: int) -> Se
         result = population.play(
             labels.ravel(), clusters, [flip] * rows, seed=SEED, round_number=(number << 16) + block
         )
-        asked = result.mates.reshape(rows, size)[:, 1 : max(MATES) + 1] % size == 0
+        asked = result.mates.reshape(rows, size)[:, 1 : max(COLLUDERS) + 1] % size == 0
         askers.append(np.where(asked.any(axis=1), asked.argmax(axis=1) + 1, size))
         bits.append(result.flipped.reshape(rows, size)[:, 0])
     return Seen(first_asker=np.concatenate(askers), flipped=np.concatenate(bits))
@@ -131,7 +131,7 @@ def play(size: int, flip: float, rounds: int, *, victim: int, number: int) -> Se
 def cells(size: int, flip: float, rounds: int, number: int) -> list[Cell]:
     """Returns a row for each coalition. All use the same rounds."""
     seen = [play(size, flip, rounds, victim=bit, number=2 * number + bit) for bit in (0, 1)]
-    return [cell(size, flip, colluders, seen) for colluders in MATES]
+    return [cell(size, flip, colluders, seen) for colluders in COLLUDERS]
 
 
 def cell(size: int, flip: float, colluders: int, seen: Sequence[Seen]) -> Cell:
@@ -170,10 +170,10 @@ def cell(size: int, flip: float, colluders: int, seen: Sequence[Seen]) -> Cell:
     )
 
 
-def draw(table: Sequence[Cell], study: Study) -> None:
+def draw(table: Sequence[Cell], simulation: Simulation) -> None:
     """Draws a panel for each size and flip probability, by the number of colluding members."""
     sizes = sorted({cell.cluster_size for cell in table})
-    with study.figure(len(FLIPS), len(sizes), size=(9, 5.6), sharex=True, sharey="row", squeeze=False) as (
+    with simulation.figure(len(FLIPS), len(sizes), size=(9, 5.6), sharex=True, sharey="row", squeeze=False) as (
         figure,
         axes,
     ):
@@ -215,11 +215,11 @@ def draw(table: Sequence[Cell], study: Study) -> None:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick=f"{QUICK_ROUNDS:,} rounds")
+    simulation = Simulation.from_command_line(__file__, __doc__, quick=f"{QUICK_ROUNDS:,} rounds")
     table: list[Cell] = []
     for size in SIZES:
         for flip in FLIPS:
-            for found in cells(size, flip, QUICK_ROUNDS if study.quick else ROUNDS[size], len(table)):
+            for found in cells(size, flip, QUICK_ROUNDS if simulation.quick else ROUNDS[size], len(table)):
                 table.append(found)
                 print(
                     f"s {size:<5d} f {flip:<5g} t {found.colluders:<3d}{found.epsilon_lower:8.4f} <= "
@@ -229,8 +229,8 @@ def main() -> int:
                     f"{found.epsilon_without_logs_at_meaningful_delta:7.4f}  {found.method}",
                     flush=True,
                 )
-    study.write_table(asdict(cell) for cell in table)
-    draw(table, study)
+    simulation.write_table(asdict(cell) for cell in table)
+    draw(table, simulation)
     failures = [
         f"s {cell.cluster_size} f {cell.flip_probability:g} t {cell.colluders}: not as claimed"
         for cell in table
@@ -243,11 +243,11 @@ def main() -> int:
         for flip in FLIPS
         if by_key[size, flip, 1].epsilon_at_meaningful_delta > by_key[size, flip, 0].epsilon_with_logs
     ]
-    if by_key[1000, 0.01, 1].epsilon_lower <= by_key[1000, 0.01, 0].epsilon_with_logs and not study.quick:
+    if by_key[1000, 0.01, 1].epsilon_lower <= by_key[1000, 0.01, 0].epsilon_with_logs and not simulation.quick:
         failures.append(
             "the coalition has no measurable effect: the measured bound is within the learner's own epsilon"
         )
-    return study.verdict(failures, held=f"{len(table)} cells as claimed")
+    return simulation.verdict(failures, held=f"{len(table)} cells as claimed")
 
 
 if __name__ == "__main__":

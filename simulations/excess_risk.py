@@ -37,7 +37,7 @@ logarithms of means. Their 95 % intervals are in the header of the table.
 
     OPENBLAS_NUM_THREADS=1 python simulations/excess_risk.py [--quick] [--out simulations/results]
 
-writes excess_risk.csv, .png and .svg (with --quick excess_risk_quick.*) and exits with 1 if a claim fails. It takes
+writes excess_risk.csv and .svg (with --quick excess_risk_quick.*) and exits with 1 if a claim fails. It takes
 about 75 seconds on one core, with --quick ten.
 """
 
@@ -53,7 +53,7 @@ import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
-from lib.frame import Study
+from lib.frame import Simulation
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import cluster
 from p2p_labeldp.accounting.planning import least_flip
@@ -131,7 +131,7 @@ class World:
 class Setting:
     """One cell of the table, for all mechanisms."""
 
-    study: str
+    sweep: str
     world: World
     cluster_size: int
     epsilon: float = 0.5
@@ -145,7 +145,7 @@ class Setting:
 class Row:
     """One row of the table: means over runs, and their standard errors."""
 
-    study: str
+    sweep: str
     mechanism: str
     rows: int
     cluster_size: int
@@ -174,13 +174,13 @@ def settings(quick: bool) -> Iterator[Setting]:
     """Yields all settings to run."""
     sizes = [2**k for k in ((9, 11, 13) if quick else range(9, 16))]
     for size in sizes:
-        yield Setting(study="n", world=World(margins=EVERY_MARGIN), cluster_size=size)
+        yield Setting(sweep="n", world=World(margins=EVERY_MARGIN), cluster_size=size)
     for size in sizes:
-        yield Setting(study="n, phi > 0", world=World(margins=EVERY_MARGIN, minority=0.05), cluster_size=size)
+        yield Setting(sweep="n, phi > 0", world=World(margins=EVERY_MARGIN, minority=0.05), cluster_size=size)
     for minority in (0.01, 0.04) if quick else (0.0025, 0.005, 0.01, 0.02, 0.04, 0.08):
-        yield Setting(study="phi", world=World(margins=WIDE, minority=minority), cluster_size=2**13)
+        yield Setting(sweep="phi", world=World(margins=WIDE, minority=minority), cluster_size=2**13)
     for epsilon in (0.1, 0.3, 1.0) if quick else (0.1, 0.2, 0.35, 0.5, 0.7, 1.0):
-        yield Setting(study="eps", world=World(margins=EVERY_MARGIN), cluster_size=2**13, epsilon=epsilon)
+        yield Setting(sweep="eps", world=World(margins=EVERY_MARGIN), cluster_size=2**13, epsilon=epsilon)
 
 
 @lru_cache
@@ -227,7 +227,7 @@ def measure(setting: Setting, *, runs: int, first_seed: int) -> Iterator[Row]:
     for name, risks in found.items():
         mean, error = np.mean(risks, axis=0), np.std(risks, axis=0, ddof=1) / math.sqrt(runs)
         yield Row(
-            study=setting.study,
+            sweep=setting.sweep,
             mechanism=name,
             rows=rows,
             cluster_size=size,
@@ -243,9 +243,9 @@ def measure(setting: Setting, *, runs: int, first_seed: int) -> Iterator[Row]:
         )
 
 
-def of(table: Sequence[Row], study: str, mechanism: str) -> list[Row]:
+def of(table: Sequence[Row], sweep: str, mechanism: str) -> list[Row]:
     """Returns the rows of a curve."""
-    return [row for row in table if (row.study, row.mechanism) == (study, mechanism)]
+    return [row for row in table if (row.sweep, row.mechanism) == (sweep, mechanism)]
 
 
 def fit(rows: Sequence[Row], along: str, loss: str) -> Fit:
@@ -272,8 +272,8 @@ FITS = (
 
 def exponents(table: Sequence[Row]) -> Iterator[tuple[str, Fit, float, float]]:
     """Yields a description of each fit, its result, the expected exponent and the tolerance."""
-    for name, study, along, loss, expected, tolerance in FITS:
-        yield f"{name}, {loss} loss against {along}", fit(of(table, study, name), along, loss), expected, tolerance
+    for name, sweep, along, loss, expected, tolerance in FITS:
+        yield f"{name}, {loss} loss against {along}", fit(of(table, sweep, name), along, loss), expected, tolerance
 
 
 def failures(table: Sequence[Row], *, least_tolerance: float = 0.0) -> Iterator[str]:
@@ -298,10 +298,10 @@ def failures(table: Sequence[Row], *, least_tolerance: float = 0.0) -> Iterator[
         yield f"UniformRR is not better than ClusterRR even at n {last.rows}"
     for row in table:
         if row.mechanism in WITH_CLUSTERS and not row.hinge - 5 * row.hinge_error <= row.bound:
-            yield f"{row.mechanism}, {row.study}, n {row.rows}: {row.hinge:.4g} is above the bound {row.bound:.4g}"
+            yield f"{row.mechanism}, {row.sweep}, n {row.rows}: {row.hinge:.4g} is above the bound {row.bound:.4g}"
 
 
-def draw(table: Sequence[Row], study: Study) -> None:
+def draw(table: Sequence[Row], simulation: Simulation) -> None:
     """Draws a panel for each setting."""
     styles = {TRUE: ("0.4", "x"), CLUSTER: ("tab:blue", "o"), PEERS: ("tab:green", "^"), UNIFORM: ("tab:orange", "s")}
     panels = (
@@ -310,7 +310,7 @@ def draw(table: Sequence[Row], study: Study) -> None:
         ("phi", "phi", "φ", "Wide margins: only bias remains, ε = .5"),
         ("eps", "epsilon", "ε", "Homogeneous clusters"),
     )
-    with study.figure(2, 2, size=(10.5, 8)) as (figure, axes):
+    with simulation.figure(2, 2, size=(10.5, 8)) as (figure, axes):
         for axis, (name, along, label, title) in zip(axes.flat, panels, strict=True):
             for mechanism, (colour, marker) in styles.items():
                 rows = of(table, name, mechanism)
@@ -349,13 +349,13 @@ def draw(table: Sequence[Row], study: Study) -> None:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="12 runs, fewer cells")
-    runs, table = 12 if study.quick else 160, []
-    for number, setting in enumerate(settings(study.quick)):
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="12 runs, fewer cells")
+    runs, table = 12 if simulation.quick else 160, []
+    for number, setting in enumerate(settings(simulation.quick)):
         for row in measure(setting, runs=runs, first_seed=SEED * 10**6 + number * 1000):
             table.append(row)
             print(
-                f"{row.study:<11} n {row.rows:<7d} phi {row.phi:<7.4f} eps {row.epsilon:<5g}{row.mechanism:<12} "
+                f"{row.sweep:<11} n {row.rows:<7d} phi {row.phi:<7.4f} eps {row.epsilon:<5g}{row.mechanism:<12} "
                 f"hinge {row.hinge:.5f} +- {row.hinge_error:.5f}  logistic {row.logistic:.6f}",
                 flush=True,
             )
@@ -363,11 +363,11 @@ def main() -> int:
         f"exponent of {what}: {found.exponent:.3f} +- {found.half_width:.3f} (expected {expected:g})"
         for what, found, expected, _ in exponents(table)
     ]
-    study.write_table((asdict(row) for row in table), header=lines)
-    draw(table, study)
+    simulation.write_table((asdict(row) for row in table), header=lines)
+    draw(table, simulation)
     print("\n".join(lines))
-    return study.verdict(
-        failures(table, least_tolerance=0.3 if study.quick else 0.0), held=f"all claims hold in {len(table)} cells"
+    return simulation.verdict(
+        failures(table, least_tolerance=0.3 if simulation.quick else 0.0), held=f"all claims hold in {len(table)} cells"
     )
 
 

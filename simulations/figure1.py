@@ -54,7 +54,7 @@ each) and 126 accounts (1.4 s each), the total is 20 minutes, shared by two core
 
     OPENBLAS_NUM_THREADS=1 python simulations/figure1.py --jobs 2 --data-dir DIR [--quick] [--out simulations/results]
 
-writes figure1.csv, .png and .svg and exits with 1 if a claim fails. Finished parts are saved in --work (runs/figure1),
+writes figure1.csv and .svg and exits with 1 if a claim fails. Finished parts are saved in --work (runs/figure1),
 so an interrupted run continues. --quick (digits, about 20 s of CPU time) needs no files and checks no claim. --redraw
 draws the committed table again and checks the claims.
 """
@@ -77,7 +77,7 @@ from lib import figure1_data as data
 from lib.figure1_curves import BOXES, CURVES, Cell, FlipCell, NoiseCell
 from lib.figure1_shape import Shape, draw
 from lib.finished import Finished, Value, finish
-from lib.frame import Study, arguments, read_table
+from lib.frame import Simulation, arguments, read_table
 
 CLUSTERS = 100
 LAST_PANEL = 0.5
@@ -355,23 +355,23 @@ def main() -> int:
     parser.add_argument("--work", type=Path, default=Path("runs/figure1"), help="folder for finished parts")
     parser.add_argument("--redraw", action="store_true", help="draw the committed table again, without a run")
     given = parser.parse_args()
-    study = Study.of(__file__, given)
+    simulation = Simulation.of(__file__, given)
     plan = QUICK if given.quick else Plan()
     if not given.redraw:
         folder = given.work / ("quick" if given.quick else "whole")
         table, header = run(plan, folder, given.jobs, given.data_dir)
-        study.write_table(table, header=header)
-    _, rows = read_table(study.stem.with_suffix(".csv"))
+        simulation.write_table(table, header=header)
+    _, rows = read_table(simulation.stem.with_suffix(".csv"))
     shape = Shape(rows)
-    with study.figure(2, 2, size=(11, 8.6)) as (figure, axes):
+    with simulation.figure(2, 2, size=(11, 8.6)) as (figure, axes):
         draw(shape, figure, axes, by_clusters=BY_CLUSTERS, epsilon=LAST_PANEL)
     for dataset in shape.datasets:
         for curve in CURVES:
             means = (shape.mean(dataset, curve, level) for level in shape.levels(dataset, curve))
             print(f"{dataset:14s}{curve:12s}" + " ".join(f"{point.mean:6.3f}" for point in means))
     if given.quick:
-        return study.verdict((), held="the code runs; so few cells support no claim")
-    return study.verdict(failures(shape), held="all claims hold")
+        return simulation.verdict((), held="the code runs; so few cells support no claim")
+    return simulation.verdict(failures(shape), held="all claims hold")
 
 
 if __name__ == "__main__":

@@ -31,7 +31,7 @@ Expected: as claimed, without tolerance: log2(n) + 4 is an upper bound for all s
 
     OPENBLAS_NUM_THREADS=1 python simulations/gossip_study.py [--quick] [--out simulations/results]
 
-writes gossip_study.csv (one row per run), .png and .svg (with --quick gossip_study_quick.*) and exits with 1 if a claim
+writes gossip_study.csv (one row per run) and .svg (with --quick gossip_study_quick.*) and exits with 1 if a claim
 fails. It takes about two minutes of CPU time on one core, with --quick about twenty seconds.
 """
 
@@ -47,7 +47,7 @@ from itertools import chain
 import numpy as np
 
 import p2p_labeldp
-from lib.frame import Study
+from lib.frame import Simulation
 from p2p_labeldp.data import topology
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.faults import Loss
@@ -118,7 +118,7 @@ class World:
         self.cell = cell
         self._rng = random.Random(seed)  # noqa: S311  a seeded run is replayable
         leaving = round(cell.churn * cell.peers)
-        self._cast = cast(_study(cell, cell.peers + leaving, seed))
+        self._cast = cast(_local_round(cell, cell.peers + leaving, seed))
         self._network = VirtualNetwork(rng=self._rng, faults=[Loss(probability=cell.loss)] if cell.loss else [])
         self.alive: dict[int, Peer] = {}
         self._record_bytes: list[int] = []
@@ -187,7 +187,7 @@ class World:
         )
 
 
-def _study(cell: Cell, peers: int, seed: int) -> LocalRound:
+def _local_round(cell: Cell, peers: int, seed: int) -> LocalRound:
     """Returns the round with all peers that ever start. Each cluster is a point on a line."""
     clusters = np.arange(peers) % cell.clusters
     centres = np.array([[100.0 * i, 0.0] for i in range(cell.clusters)])
@@ -248,7 +248,7 @@ def sweep(runs: Sequence[Run]) -> int:
     return next(run.peers for run in runs if run.fanout == 1)
 
 
-def draw(runs: Sequence[Run], study: Study) -> None:
+def draw(runs: Sequence[Run], simulation: Simulation) -> None:
     """Draws rounds above and bytes below, with a column for each parameter. Points are runs, lines are means."""
     base = sweep(runs)
     columns = (
@@ -257,7 +257,7 @@ def draw(runs: Sequence[Run], study: Study) -> None:
         ("loss", "messages lost", lambda c: (c.peers, c.clusters, c.fanout, c.churn) == (base, 1, 2, 0.0)),
         ("churn", "peers replaced", lambda c: (c.peers, c.clusters, c.fanout, c.loss) == (base, 1, 2, 0.05)),
     )
-    with study.figure(2, len(columns), size=(12, 5.6), sharex="col", sharey="row") as (_, axes):
+    with simulation.figure(2, len(columns), size=(12, 5.6), sharex="col", sharey="row") as (_, axes):
         for column, (name, label, chosen) in enumerate(columns):
             picked = [run for run in runs if chosen(run.cell)]
             groups = {"one cluster": [run for run in picked if run.clusters == 1]}
@@ -294,10 +294,10 @@ def draw(runs: Sequence[Run], study: Study) -> None:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="fewer and smaller cells, two seeds")
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="fewer and smaller cells, two seeds")
     runs = []
-    for cell in cells(quick=study.quick):
-        some = [World(cell, seed).run(seed) for seed in (SEEDS[:2] if study.quick else SEEDS)]
+    for cell in cells(quick=simulation.quick):
+        some = [World(cell, seed).run(seed) for seed in (SEEDS[:2] if simulation.quick else SEEDS)]
         runs += some
         times = ", ".join(f"{run.rounds:g}" for run in some)
         print(
@@ -306,9 +306,9 @@ def main() -> int:
             f"{np.mean([run.floors for run in some]):.2f} floors",
             flush=True,
         )
-    study.write_table(map(asdict, runs), header=[f"a round is {ROUND_SECONDS:g} s of virtual time"])
-    draw(runs, study)
-    return study.verdict(wrong(runs), held="every cell as claimed")
+    simulation.write_table(map(asdict, runs), header=[f"a round is {ROUND_SECONDS:g} s of virtual time"])
+    draw(runs, simulation)
+    return simulation.verdict(wrong(runs), held="every cell as claimed")
 
 
 if __name__ == "__main__":

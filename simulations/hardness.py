@@ -35,7 +35,7 @@ and UniformRR's is at least .1 lower there. The limit is .29 and .99.
 
     OPENBLAS_NUM_THREADS=1 python simulations/hardness.py [--quick] [--out simulations/results]
 
-writes hardness.csv, .png and .svg (with --quick hardness_quick.*) and exits with 1 if a claim fails. It takes about a
+writes hardness.csv and .svg (with --quick hardness_quick.*) and exits with 1 if a claim fails. It takes about a
 minute on one core, with --quick ten seconds.
 """
 
@@ -52,7 +52,7 @@ import numpy as np
 import numpy.typing as npt
 
 import p2p_labeldp
-from lib.frame import Study, legend_below
+from lib.frame import Simulation, legend_below
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import multiclass
 from p2p_labeldp.accounting.multiclass import Classes
@@ -290,14 +290,14 @@ def best(table: Sequence[Row], panel: str, mechanism: str) -> list[Row]:
     return list(found.values())
 
 
-def draw(table: Sequence[Row], study: Study) -> None:
+def draw(table: Sequence[Row], simulation: Simulation) -> None:
     """Draws one panel for each task, with the best reading of each mechanism."""
     styles = {
         TRUE: ("0.4", "x"), CHEAT: ("0.4", "+"), UNIFORM: ("tab:orange", "s"), CLUSTER: ("tab:blue", "o"),
         ONE_STAGE: ("tab:purple", "D"), TWO_STAGES: ("tab:brown", "v"), PEERS: ("tab:green", "^"),
     }  # fmt: skip
     panels = list(dict.fromkeys(row.panel for row in table))
-    with study.figure(1, len(panels), size=(15, 4.6), sharey=True) as (figure, axes):
+    with simulation.figure(1, len(panels), size=(15, 4.6), sharey=True) as (figure, axes):
         for axis, panel in zip(axes, panels, strict=True):
             along = "members" if panel == "by r" else "epsilon"
             ticks = sorted({getattr(row, along) for row in table if row.panel == panel})
@@ -328,19 +328,19 @@ def draw(table: Sequence[Row], study: Study) -> None:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="800 clusters a cell, r eps up to 4")
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="800 clusters a cell, r eps up to 4")
     table: list[Row] = []
-    for number, task in enumerate(tasks(study.quick)):
-        for row in measure(task, clusters=800 if study.quick else 4000, seed=SEED * 1000 + number):
+    for number, task in enumerate(tasks(simulation.quick)):
+        for row in measure(task, clusters=800 if simulation.quick else 4000, seed=SEED * 1000 + number):
             table.append(row)
             print(
                 f"{row.panel:<14} r {row.members:<3d}eps {row.epsilon:<6g}{row.mechanism:<24}{row.reading:<17}"
                 f"precision {row.precision:.3f} <= {row.curve:.3f}  recall {row.recall:.3f}  z {row.z_score:8.2f}",
                 flush=True,
             )
-    study.write_table(asdict(row) for row in table)
-    draw(table, study)
-    return study.verdict(failures(table), held=f"all claims hold in {len(table)} rows")
+    simulation.write_table(asdict(row) for row in table)
+    draw(table, simulation)
+    return simulation.verdict(failures(table), held=f"all claims hold in {len(table)} rows")
 
 
 if __name__ == "__main__":

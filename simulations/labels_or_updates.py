@@ -5,10 +5,10 @@ neighbours if one *label* differs. From everything that the learner sees, it can
 
 Pipelines:
 
-- *labels, mates*: Algorithm 2 (arXiv 2110.02159v1). Features are public. Peers flip their labels once, report those of
-  random members of public clusters, and the learner uses the ordinary loss. The exact accountant gives (epsilon, 1/s^2)
-  against the learner for a cluster of s members. The members must not collude with the learner: if all others do, only
-  ln((1-f)/f) holds, which is in the table.
+- *labels, resampling*: Algorithm 2 (arXiv 2110.02159v1). Features are public. Peers flip their labels once, report
+  those of random members of public clusters, and the learner uses the ordinary loss. The exact accountant gives
+  (epsilon, 1/s^2) against the learner for a cluster of s members. The members must not collude with the learner: if all
+  others do, only ln((1-f)/f) holds, which is in the table.
 - *updates*: private rounds (arXiv 1812.00984). A report with epsilon eps1 + eps2 protects the whole example, and so the
   label. t reports of one person need t (eps1 + eps2), which is at most epsilon, with delta = 0. Sampling and the
   learner's noise only protect against those who see the models, and there is no shuffler. So nothing reduces epsilon
@@ -26,9 +26,9 @@ Claim:
 1. *Updates* are nowhere certainly the best of the first three, nor ahead of *own flip*. The epsilon from which they are
    within .02 of it grows with d and falls with n (see the header of the table): .5 to 2 at d = 2, 2 to 16 at d = 10,
    and 8 to more than 16 at d = 50.
-2. Up to epsilon 1, *mates* are nowhere behind *updates*. Up to .5 they are ahead of *own flip* if clusters say
+2. Up to epsilon 1, *resampling* is nowhere behind *updates*. Up to .5 it is ahead of *own flip* if clusters say
    something about labels and flips cost accuracy: on digits, and at d = 2 with 500 people.
-3. From epsilon 4 on, *mates* are nowhere ahead of *own flip*. They are behind *updates* if clusters say nothing about
+3. From epsilon 4 on, *resampling* is nowhere ahead of *own flip*. It is behind *updates* if clusters say nothing about
    labels (d = 50, and d = 10 with 500 people). The loss then comes from mixing the labels of different people, and no
    epsilon avoids it.
 
@@ -36,7 +36,7 @@ So if the learner may see features, send labels. Below epsilon 1, send those of 
 informative and members are trusted; otherwise each person sends the own flipped label. Use updates only if features
 must be protected too. They need many people, few dimensions or a large epsilon.
 
-Two results were not expected. *Mates* were expected to be the best for every small epsilon, but at d = 50, where
+Two results were not expected. *Resampling* was expected to be the best for every small epsilon, but at d = 50, where
 clusters say nothing, *own flip* is better at every epsilon. On breast-cancer, *updates* have a higher mean than *own
 flip* up to epsilon 1 (.81 against .70 at .25, which is not certain). The reason is the fit, not the message: with the
 same flips, a single step along the mean, as updates do, gives .87, while the ordinary loss fits the noise of 398
@@ -44,13 +44,13 @@ labels.
 
 Hyper-parameters: each of the first three pipelines uses the best plan of its list for each cell and epsilon, and this
 choice costs no privacy. That favours the longest list, which is that of *updates* (PLANS: rounds, step, share of
-epsilon for the direction, or all of it without sending a norm, 1 or 4 participations, clipping). *mates* choose among
-8, 32 or 128 clusters, with at least 15 of the clustered rows and 30 on average. *own flip* has nothing to choose. Plans
-are chosen on separate trials. Up to epsilon 1 and n = 4000, too few trials would show a difference, so plans are chosen
-on the reported trials, which again favours the longest list.
+epsilon for the direction, or all of it without sending a norm, 1 or 4 participations, clipping). *Resampling* chooses
+among 8, 32 or 128 clusters, with at least 15 of the clustered rows and 30 on average. *own flip* has nothing to choose.
+Plans are chosen on separate trials. Up to epsilon 1 and n = 4000, too few trials would show a difference, so plans are
+chosen on the reported trials, which again favours the longest list.
 
 Config: synthetic data with x ~ N(0, I_d), P(y = 1 | x) = 1/(1 + e^(-4 <u, x>)) and a random direction u. The features
-have no clusters, which is the worst case for *mates*. n = 500, 4000, 16000; d = 2, 10, 50. Accuracies are exact
+have no clusters, which is the worst case for *resampling*. n = 500, 4000, 16000; d = 2, 10, 50. Accuracies are exact
 integrals, including the best possible one (Bayes). Real data: breast-cancer and digits (even or odd), with three tenths
 held out in each trial. epsilon .25 to 16. KMeans clusters are computed from the features of at most 4,000 rows. 10
 trials, and 3 to choose plans, or 2 for n = 16000 (--quick: 4 and 1, fewer cells and epsilons). Intervals are Student's,
@@ -61,7 +61,7 @@ of paired differences for comparisons, and wider if trials share rows (``api.com
 
     OPENBLAS_NUM_THREADS=1 python simulations/labels_or_updates.py [--quick] [--out simulations/results]
 
-writes labels_or_updates.csv, .png and .svg (with --quick labels_or_updates_quick.*) and exits with 1 if a claim fails.
+writes labels_or_updates.csv and .svg (with --quick labels_or_updates_quick.*) and exits with 1 if a claim fails.
 It takes about three minutes of CPU time on one core, with --quick 15 seconds.
 """
 
@@ -75,13 +75,13 @@ from dataclasses import asdict, dataclass
 import numpy as np
 from scipy.stats import t as student
 
-from lib.frame import Study
+from lib.frame import Simulation
 from lib.labels_or_updates_contest import (
     EPSILONS,
-    MATES,
     METHODS,
     NONE,
     OWN,
+    RESAMPLING,
     TRUSTED,
     UPDATES,
     Row,
@@ -96,8 +96,8 @@ from lib.labels_or_updates_pipelines import (
     FIT_ROWS,
     PLANS,
     Plan,
-    by_mates,
     by_own_flip,
+    by_resampling,
     by_trusted_learner,
     by_updates,
     learnt,
@@ -127,7 +127,7 @@ def in_hindsight(world: World, epsilon: float) -> bool:
 def choose(tuning: Sequence[People], epsilon: float) -> Chosen:
     """Chooses the best plans on some trials."""
     return Chosen(
-        clusters=max(CLUSTERS, key=lambda count: sum(by_mates(one, epsilon, count)[0] for one in tuning)),
+        clusters=max(CLUSTERS, key=lambda count: sum(by_resampling(one, epsilon, count)[0] for one in tuning)),
         updates=max(PLANS, key=lambda plan: sum(by_updates(one, epsilon, plan) for one in tuning)),
     )
 
@@ -141,17 +141,20 @@ def measure(world: World, epsilons: Sequence[float], *, trials: int, tuning: int
     without = [learnt(people, people.y) for people in samples]
     for epsilon in epsilons:
         chosen = choose(samples if in_hindsight(world, epsilon) else others, epsilon)
-        mates = [by_mates(people, epsilon, chosen.clusters) for people in samples]
+        resampling = [by_resampling(people, epsilon, chosen.clusters) for people in samples]
         found = {
-            MATES: [accuracy for accuracy, _, _, _ in mates],
+            RESAMPLING: [accuracy for accuracy, _, _, _ in resampling],
             OWN: [by_own_flip(people, epsilon) for people in samples],
             UPDATES: [by_updates(people, epsilon, chosen.updates) for people in samples],
             TRUSTED: [by_trusted_learner(people, epsilon) for people in samples],
             NONE: without,
         }
-        plans = {MATES: f"{np.mean([count for _, _, _, count in mates]):.0f} clusters", UPDATES: str(chosen.updates)}
-        deltas = {MATES: max(delta for _, delta, _, _ in mates), TRUSTED: 1 / world.people**2}
-        with_colluders = {MATES: max(level for _, _, level, _ in mates), OWN: epsilon, UPDATES: epsilon}
+        plans = {
+            RESAMPLING: f"{np.mean([count for _, _, _, count in resampling]):.0f} clusters",
+            UPDATES: str(chosen.updates),
+        }
+        deltas = {RESAMPLING: max(delta for _, delta, _, _ in resampling), TRUSTED: 1 / world.people**2}
+        with_colluders = {RESAMPLING: max(level for _, _, level, _ in resampling), OWN: epsilon, UPDATES: epsilon}
         for method in METHODS:
             over = {
                 rival: [a - b for a, b in zip(found[method], found[rival], strict=True)] for rival in (UPDATES, OWN)
@@ -164,7 +167,7 @@ def measure(world: World, epsilons: Sequence[float], *, trials: int, tuning: int
                 method=method,
                 plan=plans.get(method, ""),
                 delta=deltas.get(method, 0.0),
-                epsilon_with_mates=with_colluders.get(method, math.inf),
+                epsilon_with_colluders=with_colluders.get(method, math.inf),
                 accuracy=float(np.mean(found[method])),
                 half_width=half_width(found[method], world.overlap),
                 over_updates=float(np.mean(over[UPDATES])),
@@ -188,10 +191,10 @@ def worlds(quick: bool) -> Iterator[World]:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="4 trials, fewer cells and epsilons")
-    levels, trials, tuning = ((0.5, 2.0, 8.0), 4, 1) if study.quick else (EPSILONS, 10, 3)
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="4 trials, fewer cells and epsilons")
+    levels, trials, tuning = ((0.5, 2.0, 8.0), 4, 1) if simulation.quick else (EPSILONS, 10, 3)
     table: list[Row] = []
-    for world in worlds(study.quick):
+    for world in worlds(simulation.quick):
         for row in measure(world, levels, trials=trials, tuning=tuning):
             table.append(row)
             print(
@@ -200,10 +203,12 @@ def main() -> int:
                 flush=True,
             )
     lines = list(summary(table))
-    study.write_table((asdict(row) for row in table), header=lines)
-    draw(table, study)
+    simulation.write_table((asdict(row) for row in table), header=lines)
+    draw(table, simulation)
     print("\n".join(lines))
-    return study.verdict(failures(table, quick=study.quick), held=f"all claims hold in {len(cells_of(table))} cells")
+    return simulation.verdict(
+        failures(table, quick=simulation.quick), held=f"all claims hold in {len(cells_of(table))} cells"
+    )
 
 
 if __name__ == "__main__":

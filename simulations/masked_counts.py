@@ -29,7 +29,7 @@ import numpy as np
 import numpy.typing as npt
 
 from lib import figure1_data as images
-from lib.frame import RESULTS, Study, read_table
+from lib.frame import RESULTS, Simulation, read_table
 from p2p_labeldp.data import clustering, datasets
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
 from p2p_labeldp.experiment import central_release
@@ -168,20 +168,20 @@ def failures(rows: Sequence[Row]) -> Iterator[str]:
 
 def main() -> int:
     """Writes masked_counts.csv and checks the claims."""
-    study = Study.from_command_line(
+    simulation = Simulation.from_command_line(
         __file__,
         __doc__,
         quick="only the data sets that come with the package, with three trials",
         folders={"data-dir": "files of the image sets", "work": "prepared rows and clusters of image sets"},
     )
-    work = study.folders["work"] or Path(tempfile.gettempdir()) / "masked-counts"
-    names = [name for name in CLUSTERS if not study.quick or name not in IMAGE_SETS]
+    work = simulation.folders["work"] or Path(tempfile.gettempdir()) / "masked-counts"
+    names = [name for name in CLUSTERS if not simulation.quick or name not in IMAGE_SETS]
     for name in names:
         if name in IMAGE_SETS:
-            images.prepare(name, work, study.folders["data-dir"])
-    rows = list(results(names, trials=3 if study.quick else None, work=work))
-    study.write_table(asdict(row) for row in rows)
-    return study.verdict(failures(rows), held="all claims hold")
+            images.prepare(name, work, simulation.folders["data-dir"])
+    rows = list(results(names, trials=3 if simulation.quick else None, work=work))
+    simulation.write_table(asdict(row) for row in rows)
+    return simulation.verdict(failures(rows), held="all claims hold")
 
 
 if __name__ == "__main__":

@@ -30,7 +30,7 @@ hold exactly.
 
     OPENBLAS_NUM_THREADS=1 python simulations/mechanism_error.py [--quick] [--out simulations/results]
 
-writes mechanism_error.csv, .png and .svg (with --quick mechanism_error_quick.*) and exits with 1 if a claim fails. It
+writes mechanism_error.csv and .svg (with --quick mechanism_error_quick.*) and exits with 1 if a claim fails. It
 takes about half a minute on one core, with --quick a few seconds.
 """
 
@@ -45,7 +45,7 @@ import numpy as np
 
 import p2p_labeldp
 from lib.baselines import DELTA, Sampler, Vector, euclidean_laplace, gaussian, hemisphere, laplace, one_coordinate
-from lib.frame import Study
+from lib.frame import Simulation
 from p2p_labeldp import randomness
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
@@ -305,7 +305,7 @@ def plain(cell: Cell) -> dict[str, object]:
     return {k: f"{v:.10g}" if isinstance(v, float) else v for k, v in asdict(cell).items()}
 
 
-def draw(cells: list[Cell], study: Study) -> None:
+def draw(cells: list[Cell], simulation: Simulation) -> None:
     panels = (
         (UNIT, DIRECTION, "Unit vectors", "error × ε / d"),
         (CUBE, CORNER, "Corners of the cube", "error × ε / d²"),
@@ -317,7 +317,7 @@ def draw(cells: list[Cell], study: Study) -> None:
     limits = {(UNIT, "ratio"): (0.98, 1.5), (UPDATE, "ratio"): (0.95, 7.5)}
     styles = ["o-", "s--", "^-.", "v-", "D--", "<-.", ">:", "x-"]
     best = {c.epsilon: c.constant for c in cells if c.mechanism == "PrivUnit2 (exact)"}
-    with study.figure(2, 3, size=(17, 9.5)) as (_, axes):
+    with simulation.figure(2, 3, size=(17, 9.5)) as (_, axes):
         for axis, (family, at, title, label) in zip(axes.flat, panels, strict=True):
             here = [c for c in cells if c.family == family]
             limit = limits.get((family, label))
@@ -344,19 +344,19 @@ def draw(cells: list[Cell], study: Study) -> None:
 
 
 def main() -> int:
-    study = Study.from_command_line(__file__, __doc__, quick="fewer epsilons, dimensions and samples")
-    scale = QUICK if study.quick else FULL
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="fewer epsilons, dimensions and samples")
+    scale = QUICK if simulation.quick else FULL
     rng = randomness.numpy_generator(SEED, randomness.Stream.DATA)
     cells = [*directions(scale, rng), *magnitudes(scale, rng)]
-    study.write_table(plain(cell) for cell in cells)
-    draw(cells, study)
+    simulation.write_table(plain(cell) for cell in cells)
+    draw(cells, simulation)
     for cell in cells:
         if cell.at != "0.3 r_max":
             print(
                 f"{cell.family:<12} {cell.mechanism:<22} eps {cell.epsilon:<5g} {cell.at:<18}"
                 f" constant {cell.constant:<10.5g} z {cell.z_score:6.2f}"
             )
-    return study.verdict(failures(cells), held=f"all claims hold in {len(cells)} cells")
+    return simulation.verdict(failures(cells), held=f"all claims hold in {len(cells)} cells")
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ most .1 between drawn reports and moments.
 
     OPENBLAS_NUM_THREADS=1 python simulations/mnist_cnn.py [--quick] [--data-dir DIR] [--parts DIR] [--out DIR]
 
-writes mnist_cnn.csv, .png and .svg (with --quick mnist_cnn_quick.*) and exits with 1 if a claim fails. It needs JAX
+writes mnist_cnn.csv and .svg (with --quick mnist_cnn_quick.*) and exits with 1 if a claim fails. It needs JAX
 (extra ``jax``). With --parts, an interrupted run continues with the curve that it was computing. It takes eight minutes
 of CPU time, .7 s per round, with MALLOC_MMAP_THRESHOLD_=4000000000 and MALLOC_TRIM_THRESHOLD_=8000000000 in the
 environment (glibc). These save a quarter of the time for a gradient, because its memory is otherwise returned to the
@@ -39,9 +39,9 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-from lib.frame import Study
+from lib.frame import Simulation
+from lib.network_curves import FOLDERS, QUICK, run
 from lib.network_rounds import Data, Plan
-from lib.network_study import FOLDERS, QUICK, run
 from lib.network_table import Claims
 from p2p_labeldp.data.datasets import read_images
 from p2p_labeldp.updates.models.networks import MNIST, MNIST_PARAMETERS
@@ -78,9 +78,9 @@ def load(folder: Path | None) -> Data:
 
 def main() -> int:
     """Runs all curves, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick=QUICK, folders=FOLDERS)
-    data = load(study.folders["data-dir"])
-    return run(study, PLAN, data, claims=CLAIMS, title="MNIST, 3,274,634 parameters")
+    simulation = Simulation.from_command_line(__file__, __doc__, quick=QUICK, folders=FOLDERS)
+    data = load(simulation.folders["data-dir"])
+    return run(simulation, PLAN, data, claims=CLAIMS, title="MNIST, 3,274,634 parameters")
 
 
 if __name__ == "__main__":

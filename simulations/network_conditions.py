@@ -19,7 +19,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from statistics import fmean
 
-from lib.frame import Study
+from lib.frame import Simulation
 from p2p_labeldp import config, experiment
 from p2p_labeldp.accounting.leaving import tolerated_loss_for
 
@@ -81,13 +81,13 @@ def means(rows: Sequence[Row], curve: str, measure: str) -> dict[float, float]:
     return {x: fmean(getattr(row, measure) for row in rows if (row.curve, row.value) == (curve, x)) for x in values}
 
 
-def draw(study: Study, rows: Sequence[Row]) -> None:
+def draw(simulation: Simulation, rows: Sequence[Row]) -> None:
     """Draws the means as lines and the single rounds as dots, with a column for each varied key."""
     from matplotlib.ticker import PercentFormatter
 
     columns = {"messages lost": tuple(DELAYS), "peers that leave": (DEFAULT, PLANNED)}
     measures = {"reported": "peers whose report arrives", "accuracy": "accuracy at ε = 1"}
-    with study.figure(2, 2, size=(9, 5.6), sharex="col", sharey="row") as (_, axes):
+    with simulation.figure(2, 2, size=(9, 5.6), sharex="col", sharey="row") as (_, axes):
         for column, (title, curves) in zip(axes.T, columns.items(), strict=True):
             for axis, (measure, name) in zip(column, measures.items(), strict=True):
                 for curve, style in zip(curves, ("o-", "s--"), strict=True):
@@ -119,11 +119,11 @@ def failures(rows: Sequence[Row]) -> Iterator[str]:
 
 def main() -> int:
     """Runs the rounds, writes the table and the figure, and checks the claims."""
-    study = Study.from_command_line(__file__, __doc__, quick="one seed, and two points of each curve")
-    rows = list(measured(quick=study.quick))
-    study.write_table(map(asdict, rows))
-    draw(study, rows)
-    return study.verdict(failures(rows), held="both claims hold")
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="one seed, and two points of each curve")
+    rows = list(measured(quick=simulation.quick))
+    simulation.write_table(map(asdict, rows))
+    draw(simulation, rows)
+    return simulation.verdict(failures(rows), held="both claims hold")
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ probability below 10^-2.
 
     python simulations/privacy_vs_cluster_size.py [--quick] [--out simulations/results]
 
-writes privacy_vs_cluster_size.csv, .png and .svg (with --quick privacy_vs_cluster_size_quick.*) and exits with 1 if a
+writes privacy_vs_cluster_size.csv and .svg (with --quick privacy_vs_cluster_size_quick.*) and exits with 1 if a
 claim fails. It takes about two minutes on one core, with --quick 20 seconds.
 """
 
@@ -39,7 +39,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from lib.frame import Study, legend_below
+from lib.frame import Simulation, legend_below
 from p2p_labeldp import config
 from p2p_labeldp.api.measuring import MeasureSettings, Row, measure
 from p2p_labeldp.api.measuring.row import plain
@@ -80,10 +80,10 @@ def as_claimed(row: Row) -> bool:
     return ordered and row.verdict == "pass" and abs(row.epsilon - expected) <= 5e-4
 
 
-def draw(rows: Sequence[Row], study: Study) -> None:
+def draw(rows: Sequence[Row], simulation: Simulation) -> None:
     """Draws a panel for each flip probability: exact and measured epsilon, shuffle, local, and the paper's order of
     magnitude."""
-    with study.figure(1, len(FLIPS), size=(10, 3.9)) as (figure, axes):
+    with simulation.figure(1, len(FLIPS), size=(10, 3.9)) as (figure, axes):
         for axis, flip in zip(axes, FLIPS, strict=True):
             chosen = [row for row in rows if row.flip_probability == flip]
             sizes = [row.cluster_size for row in chosen]
@@ -113,20 +113,20 @@ def draw(rows: Sequence[Row], study: Study) -> None:
 
 def main() -> int:
     """Runs all cells, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="fewer trials and steps, sizes up to 1,000")
-    sizes = tuple(size for size in SIZES if size <= 1000) if study.quick else SIZES
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="fewer trials and steps, sizes up to 1,000")
+    sizes = tuple(size for size in SIZES if size <= 1000) if simulation.quick else SIZES
     rows = []
     for flip in FLIPS:
         for size in sizes:
-            row = cell(size, flip, *((QUICK_LABELS, QUICK_STEPS) if study.quick else (LABELS, STEPS)))
+            row = cell(size, flip, *((QUICK_LABELS, QUICK_STEPS) if simulation.quick else (LABELS, STEPS)))
             rows.append(row)
             print(
                 f"f {flip:<5g} s {size:<6d}{row.epsilon_lower:8.4f} <= {row.epsilon:7.4f} <= {row.shuffle_epsilon:7.4f}"
                 f" <= {row.local_epsilon:7.4f}  {row.verdict}  measured {measured(plain(row))}",
                 flush=True,
             )
-    study.write_table({name: value for name, value in plain(row).items() if name not in DROPPED} for row in rows)
-    draw(rows, study)
+    simulation.write_table({name: value for name, value in plain(row).items() if name not in DROPPED} for row in rows)
+    draw(rows, simulation)
     held = sum(map(holds, rows))
     print(f"the interval holds the exact epsilon in {held} of {len(rows)} cells")
     failures = [
@@ -134,7 +134,7 @@ def main() -> int:
     ]
     if held < len(rows) - 2:
         failures.append(f"only {held} of {len(rows)} intervals hold the exact epsilon")
-    return study.verdict(failures, held=f"{len(rows)} cells as claimed")
+    return simulation.verdict(failures, held=f"{len(rows)} cells as claimed")
 
 
 if __name__ == "__main__":

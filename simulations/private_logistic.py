@@ -40,7 +40,7 @@ of 6.3 %, so the difference of the two means has 3.7 %).
 
     OPENBLAS_NUM_THREADS=1 python simulations/private_logistic.py [--quick] [--out simulations/results]
 
-writes private_logistic.csv, .png and .svg (with --quick private_logistic_quick.*) and exits with 1 if a claim fails. It
+writes private_logistic.csv and .svg (with --quick private_logistic_quick.*) and exits with 1 if a claim fails. It
 takes two and a half minutes of CPU time on one core, with --quick 20 seconds.
 """
 
@@ -57,7 +57,7 @@ import numpy.typing as npt
 from scipy.special import expit
 
 import p2p_labeldp
-from lib.frame import Study
+from lib.frame import Simulation
 from lib.private_logistic_theory import (
     DIMENSION,
     PEOPLE,
@@ -266,11 +266,11 @@ def summary(table: Sequence[Row]) -> Iterator[str]:
         yield f"break-even with theta = 0 by the formula, |theta*| = {signal:g}, 100000 people: {where}"
 
 
-def draw(table: Sequence[Row], study: Study) -> None:
+def draw(table: Sequence[Row], simulation: Simulation) -> None:
     """Draws the error along the pass, the distances at its end, and the formula."""
     levels = levels_of(table)
     colours = dict(zip(SHARES, ("tab:red", "tab:orange", "tab:olive", "tab:green", "tab:blue"), strict=True))
-    with study.figure(1, 3, size=(13.5, 4.4)) as (_, axes):
+    with simulation.figure(1, 3, size=(13.5, 4.4)) as (_, axes):
         curve, box, check = axes
         seen = sorted({row.seen for row in table if row.people == PEOPLE})
         for mode, level in [*((EXACT, level) for level in levels), (PLAIN, "")]:
@@ -316,10 +316,10 @@ def draw(table: Sequence[Row], study: Study) -> None:
 
 def main() -> int:
     """Runs all trials, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="3 trials at 3 levels")
-    levels = ["d/16", "d/8", "d"] if study.quick else list(SHARES)
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="3 trials at 3 levels")
+    levels = ["d/16", "d/8", "d"] if simulation.quick else list(SHARES)
     plan = [(EXACT, PEOPLE)] * 1 + [(MOMENTS, PEOPLE)] * 2
-    if not study.quick:
+    if not simulation.quick:
         plan = [(EXACT, PEOPLE)] * 4 + [(MOMENTS, PEOPLE)] * 12 + [(MOMENTS, 4 * PEOPLE)] * 4
         plan += [(MOMENTS, 16 * PEOPLE)] * 3
     table: list[Row] = []
@@ -329,11 +329,11 @@ def main() -> int:
         ends = (f"{row.level or row.mode} {row.distance:.2f}" for row in found if row.seen == people)
         print(f"trial {number} ({mode}, {people}): {', '.join(ends)}", flush=True)
     lines = list(summary(table))
-    study.write_table((asdict(row) for row in table), header=lines)
-    draw(table, study)
+    simulation.write_table((asdict(row) for row in table), header=lines)
+    draw(table, simulation)
     print("\n".join(lines))
-    return study.verdict(
-        failures(table, slack=2.0 if study.quick else 1.0), held=f"all claims hold in {len(table)} rows"
+    return simulation.verdict(
+        failures(table, slack=2.0 if simulation.quick else 1.0), held=f"all claims hold in {len(table)} rows"
     )
 
 

@@ -56,7 +56,7 @@ in ``LEAST_SHARE`` and below it; .03 between drawn reports and moments, and betw
 
     OPENBLAS_NUM_THREADS=1 python simulations/refit_pretrained.py [--quick] [--data-dir DIR] [--parts DIR] [--out DIR]
 
-writes refit_pretrained.csv, .png and .svg (with --quick only refit_pretrained_quick.csv) and exits with 1 if a claim
+writes refit_pretrained.csv and .svg (with --quick only refit_pretrained_quick.csv) and exits with 1 if a claim
 fails. It needs JAX (extra ``jax``; for the features, not in the rounds) and a text (extra ``corpus``). DIR has the
 folders mnist and fashion-mnist. With --parts, an interrupted run continues with the curve that it was computing. It
 takes twelve minutes of CPU time on one core, with --quick 20 seconds.
@@ -70,11 +70,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
 from typing import Literal
 
-from lib.frame import Study
-from lib.kept_curves import once
+from lib.finished import once
+from lib.frame import Simulation
 from lib.last_layer import LastLayer
+from lib.network_curves import FOLDERS
 from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Plan, one_thread, run_curve
-from lib.network_study import FOLDERS
 from lib.refit_picture import draw
 from lib.refit_table import MIDDLE, SWEPT, Row, cohorts, header, levels, of, share
 from lib.refit_tasks import FROM_ZEROS, IMAGES, NAMES, NARROW, PARAMETERS, PLAN, UNTRAINED, WORDS, Task, images, words
@@ -176,15 +176,15 @@ def measured(task: Task, plan: Plan, curve: Curve) -> Iterator[Row]:
         assert at.refused == 0
 
 
-def play(study: Study, task: Task) -> list[Row]:
+def play(simulation: Simulation, task: Task) -> list[Row]:
     """Runs all curves of a task. Those that an earlier run saved are read."""
     rows: list[Row] = []
-    chosen = list(runs(task.name, quick(task.plan) if study.quick else task.plan))
-    if study.quick:
+    chosen = list(runs(task.name, quick(task.plan) if simulation.quick else task.plan))
+    if simulation.quick:
         chosen = [(plan, curve) for plan, curve in chosen if curve.epsilon in (MIDDLE, math.inf)]
     for plan, curve in chosen:
-        name = f"{task.name}-{curve.name}-{plan.cohort:g}".replace(" ", "-").replace(",", "")
-        rows += once(study, name, Row, lambda plan=plan, curve=curve: measured(task, plan, curve))
+        name = f"{task.name}, {curve.name}, {plan.cohort:g}"
+        rows += once(simulation, name, Row, lambda plan=plan, curve=curve: measured(task, plan, curve))
     return rows
 
 
@@ -249,20 +249,20 @@ def structure(rows: Sequence[Row]) -> Iterator[str]:
 
 def main() -> int:
     """Runs all curves, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick=QUICK, folders=FOLDERS)
+    simulation = Simulation.from_command_line(__file__, __doc__, quick=QUICK, folders=FOLDERS)
     one_thread()
     rows: list[Row] = []
     notes: list[str] = []
-    for tasks, line in (words(quick=study.quick), images(study.folders["data-dir"], quick=study.quick)):
+    for tasks, line in (words(quick=simulation.quick), images(simulation.folders["data-dir"], quick=simulation.quick)):
         notes.append(line)
         for make in tasks.values():
-            rows += play(study, make())
+            rows += play(simulation, make())
     rows.sort(key=lambda row: NAMES.index(row.task))
-    study.write_table((asdict(row) for row in rows), header=header(rows, notes))
-    if study.quick:
-        return study.verdict(structure(rows), held="counts and guarantees are right")
-    draw(rows, study)
-    return study.verdict(failures(rows), held=f"all claims hold in {len(rows)} rows")
+    simulation.write_table((asdict(row) for row in rows), header=header(rows, notes))
+    if simulation.quick:
+        return simulation.verdict(structure(rows), held="counts and guarantees are right")
+    draw(rows, simulation)
+    return simulation.verdict(failures(rows), held=f"all claims hold in {len(rows)} rows")
 
 
 if __name__ == "__main__":

@@ -26,7 +26,7 @@ mixture). For standardised pixels it is at least 10 (measured: 53 at l2 = 1e-2, 
 
     OPENBLAS_NUM_THREADS=1 python simulations/solver.py [--quick] [--out simulations/results]
 
-writes solver.csv, .png and .svg (with --quick solver_quick.*) and exits with 1 if a claim fails. It takes about 75
+writes solver.csv and .svg (with --quick solver_quick.*) and exits with 1 if a claim fails. It takes about 75
 seconds on one core, with --quick ten.
 """
 
@@ -44,7 +44,7 @@ import numpy.typing as npt
 from threadpoolctl import threadpool_limits
 
 import p2p_labeldp
-from lib.frame import Study, legend_below
+from lib.frame import Simulation, legend_below
 from p2p_labeldp import randomness
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.datasets import split
@@ -287,12 +287,12 @@ def ratios(table: Sequence[Row]) -> Iterator[str]:
         yield line
 
 
-def draw(table: Sequence[Row], study: Study) -> None:
+def draw(table: Sequence[Row], simulation: Simulation) -> None:
     """Draws the distance from the minimum against CPU time, with a panel for each problem."""
     found = curves(table)
     names = list(dict.fromkeys(problem for problem, _ in found))
     colours = {LBFGS: "tab:blue", SAGA: "tab:orange", OWN_SAGA: "tab:purple"}
-    with study.figure(1, len(names), size=(3.2 * len(names), 4.2), sharex=True, sharey=True, squeeze=False) as (
+    with simulation.figure(1, len(names), size=(3.2 * len(names), 4.2), sharex=True, sharey=True, squeeze=False) as (
         figure,
         axes,
     ):
@@ -315,9 +315,9 @@ def draw(table: Sequence[Row], study: Study) -> None:
 
 def main() -> int:
     """Solves all problems, writes the table and the figure, and prints the result."""
-    study = Study.from_command_line(__file__, __doc__, quick="no mixture, l2 = 1e-2 alone")
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="no mixture, l2 = 1e-2 alone")
     table: list[Row] = []
-    for problem in problems(study.quick):
+    for problem in problems(simulation.quick):
         for row in solve(problem, most_iterations=20_000):
             table.append(row)
             print(
@@ -326,10 +326,10 @@ def main() -> int:
                 flush=True,
             )
     lines = list(ratios(table))
-    study.write_table((asdict(row) for row in table), header=lines)
-    draw(table, study)
+    simulation.write_table((asdict(row) for row in table), header=lines)
+    draw(table, simulation)
     print("\n".join(lines))
-    return study.verdict(failures(table), held=f"all claims hold in {len(table)} runs")
+    return simulation.verdict(failures(table), held=f"all claims hold in {len(table)} runs")
 
 
 if __name__ == "__main__":

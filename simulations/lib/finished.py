@@ -1,4 +1,4 @@
-"""Runs the cells of a long simulation in parallel and saves each result at once, in a file of JSON lines.
+"""Saves each result of a long simulation at once, in a file of JSON lines. ``finish`` runs many cells, ``once`` one.
 
 An interrupted run continues: cells that the file has for the same settings are not run again, and an incomplete last
 line is dropped. Cells of other settings stay in the file and are ignored. The settings are those that a simulation
@@ -13,9 +13,12 @@ import json
 import os
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Protocol, Self, TypeVar
+
+from lib.frame import Row, Simulation
 
 Value = dict[str, Any]
 """Result of a cell, as JSON values."""
@@ -106,6 +109,18 @@ def finish(title: str, cells: Sequence[C], work: Callable[[C], Value], *, kept: 
             shown = time.monotonic()
             total = len(cells) - len(left) + done
             print(f"{title}: {total}/{len(cells)}, {kept.cpu_seconds:.0f} s of CPU so far", file=sys.stderr, flush=True)
+
+
+def once(simulation: Simulation, key: str, kind: type[Row], rows: Callable[[], Iterable[Row]]) -> list[Row]:
+    """Returns the rows of a curve, which are dataclasses. With ``--parts``, they are computed only in the first run."""
+    parts = simulation.folders.get("parts")
+    if parts is None:
+        return list(rows())
+    with Finished(parts / f"{simulation.stem.name}.jsonl", settings={}) as kept:
+        if key not in kept.values:
+            start = time.process_time()
+            kept.add(key, {"rows": [asdict(row) for row in rows()]}, time.process_time() - start)
+        return [kind(**row) for row in kept.values[key]["rows"]]
 
 
 def _results(cells: Sequence[C], work: Callable[[C], Value], jobs: int) -> Iterator[tuple[str, Value, float]]:

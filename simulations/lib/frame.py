@@ -1,12 +1,12 @@
 """Parts that all simulations share: options, table, figure and final message.
 
-``python simulations/NAME.py`` puts this folder on the import path, so a simulation imports this file as ``frame``.
-pytest does the same (pyproject.toml), so tests can import ``frame`` and the simulations.
+``python simulations/NAME.py`` puts ``simulations/`` on the import path, so a simulation imports this file as
+``lib.frame``. pytest does the same (pyproject.toml).
 
-    study = Study.from_command_line(__file__, __doc__, quick="what --quick leaves out")
-    study.write_table(rows, header=["notes that no column contains"])
-    with study.figure(1, 3, size=(11, 3.8)) as (figure, axes): ...
-    return study.verdict(failures, held="all claims hold")
+    simulation = Simulation.from_command_line(__file__, __doc__, quick="what --quick leaves out")
+    simulation.write_table(rows, header=["notes that no column contains"])
+    with simulation.figure(1, 3, size=(11, 3.8)) as (figure, axes): ...
+    return simulation.verdict(failures, held="all claims hold")
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ Row = TypeVar("Row")
 
 
 def arguments(doc: str | None, *, quick: str) -> argparse.ArgumentParser:
-    """Returns a parser for ``--quick``, ``--out`` and folders; see ``Study.from_command_line``."""
+    """Returns a parser for ``--quick``, ``--out`` and folders; see ``Simulation.from_command_line``."""
     parser = argparse.ArgumentParser(description=doc, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--quick", action="store_true", help=quick)
     parser.add_argument("--out", type=Path, default=RESULTS, help="folder for the table and the figure")
@@ -34,7 +34,7 @@ def arguments(doc: str | None, *, quick: str) -> argparse.ArgumentParser:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Study:
+class Simulation:
     """One run of one simulation.
 
     Args:
@@ -52,7 +52,7 @@ class Study:
     @classmethod
     def from_command_line(
         cls, script: str, doc: str | None, *, quick: str, folders: Mapping[str, str] | None = None
-    ) -> Study:
+    ) -> Simulation:
         """Reads ``--quick``, ``--out`` and the simulation's own options. ``--help`` prints the script's docstring.
 
         Args:
@@ -70,7 +70,7 @@ class Study:
     @classmethod
     def of(
         cls, script: str, given: argparse.Namespace, *, folders: Mapping[str, Path | None] = MappingProxyType({})
-    ) -> Study:
+    ) -> Simulation:
         """Creates a run from parsed arguments, for a simulation with additional options."""
         return cls(name=Path(script).stem, quick=given.quick, out=given.out, folders=folders)
 
@@ -92,7 +92,7 @@ class Study:
 
     @contextmanager
     def figure(self, rows: int = 1, columns: int = 1, *, size: tuple[float, float], **axes: Any) -> Iterator[Any]:
-        """Yields (figure, axes) of matplotlib's ``subplots``, and then saves them as .png and .svg.
+        """Yields (figure, axes) of matplotlib's ``subplots``, and then saves the figure as .svg.
 
         The same figure gives the same bytes with the same version of matplotlib.
 
@@ -112,7 +112,6 @@ class Study:
         try:
             yield drawn
             self.out.mkdir(parents=True, exist_ok=True)
-            drawn[0].savefig(self.stem.with_suffix(".png"), dpi=150)
             drawn[0].savefig(self.stem.with_suffix(".svg"), metadata={"Date": None})
         finally:
             plt.close(drawn[0])

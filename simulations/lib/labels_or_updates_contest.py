@@ -9,15 +9,15 @@ from dataclasses import dataclass
 import p2p_labeldp
 from lib.labels_or_updates_people import SEED
 
-MATES, OWN, UPDATES, TRUSTED, NONE = (
-    "labels, mates",
+RESAMPLING, OWN, UPDATES, TRUSTED, NONE = (
+    "labels, resampling",
     "labels, own flip",
     "updates",
     "updates, trusted learner",
     "no privacy",
 )
-METHODS = (MATES, OWN, UPDATES, TRUSTED, NONE)
-CONTENDERS = (MATES, OWN, UPDATES)
+METHODS = (RESAMPLING, OWN, UPDATES, TRUSTED, NONE)
+CONTENDERS = (RESAMPLING, OWN, UPDATES)
 EPSILONS = (0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0)
 MARGIN = 0.01
 """Differences of accuracy up to this count as none."""
@@ -34,7 +34,7 @@ class Row:
     method: str
     plan: str
     delta: float
-    epsilon_with_mates: float
+    epsilon_with_colluders: float
     accuracy: float
     half_width: float
     over_updates: float
@@ -62,24 +62,24 @@ class Contest:
     """Compares the three pipelines with the same guarantee, in one cell at one epsilon.
 
     Args:
-        mates, own, updates: Their rows.
+        resampling, own, updates: Their rows.
     """
 
-    mates: Row
+    resampling: Row
     own: Row
     updates: Row
 
     @property
     def best(self) -> str:
         """Pipeline with the highest mean accuracy."""
-        return max((self.mates, self.own, self.updates), key=lambda row: row.accuracy).method
+        return max((self.resampling, self.own, self.updates), key=lambda row: row.accuracy).method
 
     @property
     def certain(self) -> bool:
         """Whether the best one is ahead of both others by more than half the width of the difference's interval."""
         pairs = {
-            (MATES, OWN): (self.mates.over_own, self.mates.over_own_half),
-            (MATES, UPDATES): (self.mates.over_updates, self.mates.over_updates_half),
+            (RESAMPLING, OWN): (self.resampling.over_own, self.resampling.over_own_half),
+            (RESAMPLING, UPDATES): (self.resampling.over_updates, self.resampling.over_updates_half),
             (OWN, UPDATES): (self.own.over_updates, self.own.over_updates_half),
         }
         return all(
@@ -92,7 +92,9 @@ class Contest:
 def contests(table: Sequence[Row], cell: tuple[str, int, int]) -> list[Contest]:
     """Returns the comparison at each epsilon of a cell."""
     rows = (of(table, method, cell) for method in CONTENDERS)
-    return [Contest(mates=mates, own=own, updates=updates) for mates, own, updates in zip(*rows, strict=True)]
+    return [
+        Contest(resampling=resampling, own=own, updates=updates) for resampling, own, updates in zip(*rows, strict=True)
+    ]
 
 
 def title(cell: tuple[str, int, int]) -> str:
@@ -119,28 +121,32 @@ def within(table: Sequence[Row], cell: tuple[str, int, int], distance: float) ->
 
 def failures(table: Sequence[Row], *, quick: bool = False) -> Iterator[str]:
     """Yields the parts of the claim that do not hold."""
-    mates_win, updates_pass, own_pass = 0, 0, 0
+    resampling_wins, updates_pass, own_pass = 0, 0, 0
     for cell in cells_of(table):
         for contest in contests(table, cell):
             where = f"{title(cell)}, eps {contest.own.epsilon:g}"
-            mates, own, updates = contest.mates, contest.own, contest.updates
+            resampling, own, updates = contest.resampling, contest.own, contest.updates
             if ahead(-own.over_updates, own.over_updates_half, MARGIN):
                 yield f"{where}: own flips are {-own.over_updates:.3f} behind updates"
-            if mates.epsilon <= 1 and ahead(-mates.over_updates, mates.over_updates_half, MARGIN):
-                yield f"{where}: mates are {-mates.over_updates:.3f} behind updates"
-            if mates.epsilon >= 4 and ahead(mates.over_own, mates.over_own_half, MARGIN):
-                yield f"{where}: mates are {mates.over_own:.3f} ahead of own flips"
+            if resampling.epsilon <= 1 and ahead(-resampling.over_updates, resampling.over_updates_half, MARGIN):
+                yield f"{where}: resampling is {-resampling.over_updates:.3f} behind updates"
+            if resampling.epsilon >= 4 and ahead(resampling.over_own, resampling.over_own_half, MARGIN):
+                yield f"{where}: resampling is {resampling.over_own:.3f} ahead of own flips"
             if contest.best == UPDATES and contest.certain:
                 yield f"{where}: updates are the best of three"
-            mates_win += mates.epsilon <= 0.5 and ahead(mates.over_own, mates.over_own_half, MARGIN)
-            own_pass += own.epsilon >= 4 and ahead(-mates.over_own, mates.over_own_half, MARGIN)
-            updates_pass += updates.epsilon >= 8 and ahead(-mates.over_updates, mates.over_updates_half, MARGIN)
-    if not mates_win and not quick:
-        yield "mates are nowhere ahead of own flips at eps .5 or less"
+            resampling_wins += resampling.epsilon <= 0.5 and ahead(
+                resampling.over_own, resampling.over_own_half, MARGIN
+            )
+            own_pass += own.epsilon >= 4 and ahead(-resampling.over_own, resampling.over_own_half, MARGIN)
+            updates_pass += updates.epsilon >= 8 and ahead(
+                -resampling.over_updates, resampling.over_updates_half, MARGIN
+            )
+    if not resampling_wins and not quick:
+        yield "resampling is nowhere ahead of own flips at eps .5 or less"
     if not own_pass:
-        yield "own flips are nowhere ahead of mates at eps 4 or more"
+        yield "own flips are nowhere ahead of resampling at eps 4 or more"
     if not updates_pass:
-        yield "updates are nowhere ahead of mates at eps 8 or more"
+        yield "updates are nowhere ahead of resampling at eps 8 or more"
 
 
 def summary(table: Sequence[Row]) -> Iterator[str]:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from lib.frame import Study, legend_below
+from lib.frame import Simulation, legend_below
 from lib.labels_or_updates_contest import (
     CONTENDERS,
     EPSILONS,
-    MATES,
     NONE,
     OWN,
+    RESAMPLING,
     TRUSTED,
     UPDATES,
     Row,
@@ -22,19 +22,19 @@ from lib.labels_or_updates_contest import (
 )
 
 
-def draw(table: Sequence[Row], study: Study) -> None:
+def draw(table: Sequence[Row], simulation: Simulation) -> None:
     """Draws a panel for each cell, and a map of the best pipeline."""
     from matplotlib.colors import ListedColormap
 
     styles = {
-        MATES: ("tab:green", "^", "-"),
+        RESAMPLING: ("tab:green", "^", "-"),
         OWN: ("tab:orange", "s", "-"),
         UPDATES: ("tab:blue", "o", "-"),
         TRUSTED: ("tab:blue", "", ":"),
     }
     cells = sorted(cells_of(table), key=lambda cell: (cell[0] != "synthetic", cell[0], cell[1], cell[2]))
     rows = math.ceil((len(cells) + 1) / 3)
-    with study.figure(rows, 3, size=(12.5, 3.1 * rows + 0.6)) as (figure, axes):
+    with simulation.figure(rows, 3, size=(12.5, 3.1 * rows + 0.6)) as (figure, axes):
         for axis in axes.flat[len(cells) + 1 :]:
             axis.remove()
         for axis, cell in zip(axes.flat, cells, strict=False):
@@ -62,13 +62,13 @@ def draw(table: Sequence[Row], study: Study) -> None:
         axis.imshow(winners, cmap=colours, vmin=-0.5, vmax=2.5, aspect="auto", alpha=0.55)
         for y, of_cell in enumerate(comparisons):
             for x, contest in enumerate(of_cell):
-                points = 100 * contest.mates.over_updates
+                points = 100 * contest.resampling.over_updates
                 lead = (f"{points:+.0f}" if abs(points) >= 0.5 else "0") + ("" if contest.certain else "?")
                 axis.text(x, y, lead, ha="center", va="center", fontsize=7.5)
         axis.set_xticks(range(len(levels)), [f"{epsilon:g}" for epsilon in levels])
         names = [f"{n:,} x {d}" if world == "synthetic" else world for world, n, d in cells]
         axis.set_yticks(range(len(cells)), names, fontsize=7.5)
-        axis.set_title("colour: best of three (?: not certain)\nnumber: mates less updates, % points", fontsize=9)
+        axis.set_title("colour: best of three (?: not certain)\nnumber: resampling less updates, % points", fontsize=9)
         for axis in axes[:, 0]:
             axis.set_ylabel("accuracy")
         for axis in axes[-1]:

@@ -130,7 +130,7 @@ def clusters_of(people: People, count: int) -> Integers:
     return np.unique(found, return_inverse=True)[1].astype(np.int64)
 
 
-def by_mates(people: People, epsilon: float, count: int) -> tuple[float, float, float, int]:
+def by_resampling(people: People, epsilon: float, count: int) -> tuple[float, float, float, int]:
     """Returns the accuracy, the largest delta of a cluster, the largest epsilon against the learner and all other
     members, and the number of clusters."""
     clusters = clusters_of(people, count)

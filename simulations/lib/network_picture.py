@@ -5,14 +5,14 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from lib.frame import Study
+from lib.frame import Simulation
 from lib.network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Plan
 from lib.network_table import Row, of_curve
 
 
-def draw(rows: Sequence[Row], study: Study, plan: Plan, title: str) -> None:
+def draw(rows: Sequence[Row], simulation: Simulation, plan: Plan, title: str) -> None:
     """Draws the accuracy over the rounds: with both sigmas by eps1, without privacy, and for guessing."""
-    with study.figure(size=(8.4, 4.2)) as (_, axis):
+    with simulation.figure(size=(8.4, 4.2)) as (_, axis):
         plain = of_curve(rows, NOT_PRIVATE, math.inf)
         axis.plot(plain.keys(), plain.values(), "--", color="0.3", label="not private (clipped)")
         for noise, mark, colour in ((REDUCED, "o-", (0.1, 0.3, 0.75)), (HONEST, "s-", (0.8, 0.1, 0.1))):

@@ -7,15 +7,15 @@ import math
 from collections.abc import Sequence
 from typing import Any
 
-from lib.frame import Study
+from lib.frame import Simulation
 from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED
 from lib.refit_table import EIGHTH, LEVELS, MIDDLE, SWEPT, Row, cohorts, levels, of, share
 from lib.refit_tasks import IMAGES, NARROW, PARAMETERS, WORDS
 
 
-def draw(rows: Sequence[Row], study: Study) -> None:
+def draw(rows: Sequence[Row], simulation: Simulation) -> None:
     """Draws images and words by round, images by eps1, and the gain by clients per round."""
-    with study.figure(2, 2, size=(11, 8.2)) as (_, ((left, right), (by_level, by_cohort))):
+    with simulation.figure(2, 2, size=(11, 8.2)) as (_, ((left, right), (by_level, by_cohort))):
         for axis, task in ((left, IMAGES), (right, WORDS)):
             _draw_rounds(axis, rows, task)
         left.set(ylabel="accuracy on held-out clothes", ylim=(0, 0.82))

@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-import excess_risk as study
+import excess_risk as script
 import heterogeneity
 from excess_risk import CELLS, CLUSTER, EVERY_MARGIN, PEERS, TRUE, UNIFORM, Row, Setting, World
 from lib.frame import RESULTS, read_rows, read_table
@@ -21,7 +21,7 @@ def table() -> list[Row]:
 
 
 def test_committed_table_supports_every_claim(table):
-    assert list(study.failures(table)) == []
+    assert list(script.failures(table)) == []
     assert len(table) == 104
 
 
@@ -29,7 +29,7 @@ def test_header_has_the_exponents_of_the_rows(table):
     header, _ = read_table(TABLE)
     assert header == [
         f"exponent of {what}: {fit.exponent:.3f} +- {fit.half_width:.3f} (expected {expected:g})"
-        for what, fit, expected, _ in study.exponents(table)
+        for what, fit, expected, _ in script.exponents(table)
     ]
 
 
@@ -48,8 +48,8 @@ def test_header_has_the_exponents_of_the_rows(table):
     ],
 )
 def test_table_that_contradicts_a_claim_is_detected(table, where, change, complaint):
-    altered = [replace(row, **change(row)) if (row.study, row.mechanism) == where else row for row in table]
-    assert any(complaint in line for line in study.failures(altered))
+    altered = [replace(row, **change(row)) if (row.sweep, row.mechanism) == where else row for row in table]
+    assert any(complaint in line for line in script.failures(altered))
 
 
 def test_true_risk_equals_that_of_a_million_samples():
@@ -90,9 +90,9 @@ def test_phi_equals_the_diagnostic_for_the_true_distributions():
 def exponent(world_type: type[World], mechanism: str) -> float:
     rows: list[Row] = []
     for number, size in enumerate((2**8, 2**10, 2**12)):
-        setting = Setting(study="n", world=world_type(margins=EVERY_MARGIN), cluster_size=size)
-        rows += study.measure(setting, runs=RUNS, first_seed=100 * number)
-    return study.fit(study.of(rows, "n", mechanism), "rows", "logistic").exponent
+        setting = Setting(sweep="n", world=world_type(margins=EVERY_MARGIN), cluster_size=size)
+        rows += script.measure(setting, runs=RUNS, first_seed=100 * number)
+    return script.fit(script.of(rows, "n", mechanism), "rows", "logistic").exponent
 
 
 class Scrambled(World):

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import pytest
 
-import gossip_study as study
+import gossip_study as script
 from gossip_study import CLAIMED, SEEDS, Cell, Run, World
 from lib.frame import RESULTS, read_rows
 
@@ -20,8 +20,8 @@ def table() -> list[Run]:
 
 
 def test_committed_table_supports_every_claim(table):
-    assert list(study.wrong(table)) == []
-    assert [run.cell for run in table[:: len(SEEDS)]] == list(study.cells(quick=False))
+    assert list(script.wrong(table)) == []
+    assert [run.cell for run in table[:: len(SEEDS)]] == list(script.cells(quick=False))
     assert max(run.rounds for run in table if run.cell == Cell(peers=CLAIMED)) <= math.log2(CLAIMED) + 4
 
 
@@ -42,7 +42,7 @@ def test_same_seed_gives_the_same_run_and_another_seed_another_one():
 )
 def test_run_that_is_too_slow_is_detected(table, cell, rounds, complaint):
     slow = [replace(run, rounds=rounds) if run.cell == cell else run for run in table]
-    assert any(complaint in line for line in study.wrong(slow))
+    assert any(complaint in line for line in script.wrong(slow))
 
 
 def test_crashed_peers_are_not_waited_for():

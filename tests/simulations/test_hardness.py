@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-import hardness as study
+import hardness as script
 from hardness import CHEAT, CLUSTER, PEERS, TRUE, UNIFORM, K, Row, Task
 from lib.frame import RESULTS, read_rows
 
@@ -20,7 +20,7 @@ def table() -> list[Row]:
 
 
 def test_committed_table_supports_every_claim(table):
-    assert list(study.failures(table)) == []
+    assert list(script.failures(table)) == []
     assert len(table) == 374
     assert len({row.mechanism for row in table}) == 7
 
@@ -48,12 +48,12 @@ def test_committed_limit_equals_the_formula(table):
 )
 def test_table_that_contradicts_a_claim_is_detected(table, mechanism, z_score, complaint):
     altered = [replace(row, z_score=z_score) if row.mechanism == mechanism else row for row in table]
-    assert any(complaint in line for line in study.failures(altered))
+    assert any(complaint in line for line in script.failures(altered))
 
 
 def test_precision_that_does_not_rise_is_detected(table):
     altered = [replace(row, precision=0.2) if row.mechanism == CLUSTER else row for row in table]
-    assert any("ClusterRR at r = 1 and 12" in line for line in study.failures(altered))
+    assert any("ClusterRR at r = 1 and 12" in line for line in script.failures(altered))
 
 
 @pytest.mark.parametrize(("present", "epsilon"), [(1, 0.5), (2, 1.0)])
@@ -96,17 +96,17 @@ def test_limit_holds_for_every_mechanism_of_small_clusters_and_is_reached(presen
 def test_small_run_stays_below_the_limit_and_its_controls_do_not():
     """Each of 6 and 15 private rows has a score above 5 with probability 3e-7."""
     for task in (ONE_MEMBER, SMALL):
-        rows = list(study.measure(task, clusters=1500, seed=1))
-        assert max(row.z_score for row in rows if row.mechanism not in study.CONTROLS) <= study.MOST_Z
-        controls = [row.z_score for row in rows if row.mechanism in study.CONTROLS]
+        rows = list(script.measure(task, clusters=1500, seed=1))
+        assert max(row.z_score for row in rows if row.mechanism not in script.CONTROLS) <= script.MOST_Z
+        controls = [row.z_score for row in rows if row.mechanism in script.CONTROLS]
         assert len(controls) >= 2
-        assert min(controls) > study.MOST_Z
+        assert min(controls) > script.MOST_Z
 
 
 def test_algorithm_2_is_compared_with_the_limit_for_its_own_delta():
     """Compared with the limit for delta = 0, its labels would look like a violation."""
     task = replace(SMALL, epsilon=0.1)
-    row = next(row for row in study.measure(task, clusters=4000, seed=2) if row.mechanism == PEERS)
+    row = next(row for row in script.measure(task, clusters=4000, seed=2) if row.mechanism == PEERS)
     assert row.precision - 5 * row.precision_error > task.curve()
     assert row.precision < row.curve
 
@@ -114,10 +114,10 @@ def test_algorithm_2_is_compared_with_the_limit_for_its_own_delta():
 def test_labels_that_do_not_occur_are_not_named():
     task = Task(panel="", present=2, members=2, epsilon=1.0)
     told = np.array([[3, 3, 3, 3], [1, 1, 2, 0]])
-    named = {name: [sorted(np.flatnonzero(row)) for row in mask] for name, mask in study.readings(task, told, None)}
+    named = {name: [sorted(np.flatnonzero(row)) for row in mask] for name, mask in script.readings(task, told, None)}
     assert named == {
-        study.ANY: [[3], [0, 1, 2]],
-        study.HALF: [[3], [0, 1, 2]],
-        study.TOP: [[3], [0, 1]],
-        study.FIRST: [[3], [1]],
+        script.ANY: [[3], [0, 1, 2]],
+        script.HALF: [[3], [0, 1, 2]],
+        script.TOP: [[3], [0, 1]],
+        script.FIRST: [[3], [1]],
     }

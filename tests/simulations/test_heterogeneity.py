@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-import heterogeneity as study
+import heterogeneity as script
 import p2p_labeldp
 from heterogeneity import NOT_PRIVATE, heterogeneity, one_hot
 from p2p_labeldp.errors import ConfigurationError
@@ -42,7 +42,7 @@ def test_invalid_distributions_are_refused(laws, clusters):
 
 def test_every_printed_number_is_marked_as_not_private(monkeypatch, capsys):
     monkeypatch.setattr(sys, "argv", ["heterogeneity.py", "--data", "digits-10", "--clusters", "1", "10", "100"])
-    assert study.main() == 0
+    assert script.main() == 0
     first, *numbers = capsys.readouterr().out.splitlines()
     assert first == NOT_PRIVATE
     assert len(numbers) == 3

@@ -10,7 +10,7 @@ from scipy.special import expit
 from lib import labels_or_updates_contest as contest
 from lib import labels_or_updates_pipelines as pipelines
 from lib.frame import RESULTS, read_rows, read_table
-from lib.labels_or_updates_contest import EPSILONS, MATES, METHODS, OWN, TRUSTED, UPDATES, Row
+from lib.labels_or_updates_contest import EPSILONS, METHODS, OWN, RESAMPLING, TRUSTED, UPDATES, Row
 from lib.labels_or_updates_people import SLOPE, World, bayes_accuracy, exact_accuracy, generator
 from lib.labels_or_updates_pipelines import BINARY, PLANS
 from p2p_labeldp.learning import erm
@@ -31,7 +31,7 @@ def test_committed_table_supports_every_claim(table):
 
 
 def test_every_cluster_has_at_least_15_members(table):
-    deltas = [row.delta for row in table if row.method == MATES]
+    deltas = [row.delta for row in table if row.method == RESAMPLING]
     assert max(deltas) <= 1 / 15**2
     assert min(deltas) > 0
     assert {row.delta for row in table if row.method in (OWN, UPDATES)} == {0}
@@ -45,8 +45,8 @@ def test_header_has_the_results_of_the_rows(table):
     ("where", "change", "complaint"),
     [
         ((OWN, 1.0), {"over_updates": -0.1, "over_updates_half": 0.02}, "own flips are 0.100 behind updates"),
-        ((MATES, 0.5), {"over_updates": -0.1, "over_updates_half": 0.02}, "mates are 0.100 behind updates"),
-        ((MATES, 4.0), {"over_own": 0.1, "over_own_half": 0.02}, "mates are 0.100 ahead of own flips"),
+        ((RESAMPLING, 0.5), {"over_updates": -0.1, "over_updates_half": 0.02}, "resampling is 0.100 behind updates"),
+        ((RESAMPLING, 4.0), {"over_own": 0.1, "over_own_half": 0.02}, "resampling is 0.100 ahead of own flips"),
     ],
 )
 def test_table_that_contradicts_a_claim_is_detected(table, where, change, complaint):
@@ -57,19 +57,19 @@ def test_table_that_contradicts_a_claim_is_detected(table, where, change, compla
 @pytest.mark.parametrize(
     ("change", "complaint"),
     [
-        ({"over_own_half": 1.0}, "mates are nowhere ahead of own flips"),
-        ({"over_own_half": 1.0}, "own flips are nowhere ahead of mates"),
-        ({"over_updates_half": 1.0}, "updates are nowhere ahead of mates"),
+        ({"over_own_half": 1.0}, "resampling is nowhere ahead of own flips"),
+        ({"over_own_half": 1.0}, "own flips are nowhere ahead of resampling"),
+        ({"over_updates_half": 1.0}, "updates are nowhere ahead of resampling"),
     ],
 )
 def test_table_without_certain_differences_is_detected(table, change, complaint):
-    altered = [replace(row, **change) if row.method == MATES else row for row in table]
+    altered = [replace(row, **change) if row.method == RESAMPLING else row for row in table]
     assert any(complaint in line for line in contest.failures(altered))
 
 
 def test_updates_that_are_the_best_are_detected(table):
-    wins = {UPDATES: {"accuracy": 1.0}, MATES: {"over_updates": -0.005, "over_updates_half": 0.001}}
-    wins[OWN] = wins[MATES]
+    wins = {UPDATES: {"accuracy": 1.0}, RESAMPLING: {"over_updates": -0.005, "over_updates_half": 0.001}}
+    wins[OWN] = wins[RESAMPLING]
     altered = [replace(row, **wins.get(row.method, {})) for row in table]
     assert any("updates are the best of three" in line for line in contest.failures(altered))
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-import masked_counts as study
+import masked_counts as script
 from lib.frame import RESULTS, read_rows
 from masked_counts import CLUSTERS, EPSILONS, Row
 
@@ -17,7 +17,7 @@ def table() -> list[Row]:
 
 
 def test_committed_table_supports_every_claim(table):
-    assert list(study.failures(table)) == []
+    assert list(script.failures(table)) == []
     assert len(table) == len(EPSILONS) * sum(map(len, CLUSTERS.values()))
 
 
@@ -29,10 +29,10 @@ def test_table_that_contradicts_a_claim_is_detected(table, epsilon, accuracy, co
     altered = [
         replace(row, accuracy=accuracy) if (row.data, row.epsilon) == ("mnist", epsilon) else row for row in table
     ]
-    assert any(line.startswith(complaint) for line in study.failures(altered))
+    assert any(line.startswith(complaint) for line in script.failures(altered))
 
 
 def test_a_row_comes_from_trials_with_their_own_clusters_and_noise(tmp_path):
-    *_, row = study.results(["breast-cancer"], trials=2, work=tmp_path)
+    *_, row = script.results(["breast-cancer"], trials=2, work=tmp_path)
     assert (row.data, row.clusters, row.epsilon) == ("breast-cancer", 15, 2.0)
     assert 0.9 < row.accuracy < row.without_privacy

@@ -10,8 +10,8 @@ import pytest
 
 import cifar_cnn
 import mnist_cnn
-from lib import network_study as study
-from lib.frame import RESULTS, Study, read_rows, read_table
+from lib import network_curves as script
+from lib.frame import RESULTS, Simulation, read_rows, read_table
 from lib.network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Curve, Data, Plan
 from lib.network_table import Claims, Row, failures, header, of_curve
 from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection
@@ -75,7 +75,7 @@ def test_committed_table_supports_every_claim(about, path, table):
 
 def test_committed_table_has_all_curves(about, table):
     found = {(row.noise, row.epsilon_direction, row.mode) for row in table}
-    wanted = study.curves(about.PLAN)
+    wanted = script.curves(about.PLAN)
     assert found == {(one.noise, one.epsilon, one.mode) for one in wanted}
     for one in wanted:
         assert one.rounds in of_curve(table, one.noise, one.epsilon, one.mode)
@@ -168,7 +168,7 @@ def test_difference_between_moments_and_drawn_reports_is_detected(about, table):
 
 
 def test_missing_curve_is_detected(about, table):
-    for one in study.curves(about.PLAN):
+    for one in script.curves(about.PLAN):
         rest = [
             row for row in table if (row.noise, row.epsilon_direction, row.mode) != (one.noise, one.epsilon, one.mode)
         ]
@@ -203,12 +203,12 @@ class TestRounds:
         pytest.importorskip("jax")
 
     def test_network_learns_without_privacy(self, data):
-        rows = list(study.train(replace(PLAN, rounds=60), curve(NOT_PRIVATE, "clipped", 60), data))
+        rows = list(script.train(replace(PLAN, rounds=60), curve(NOT_PRIVATE, "clipped", 60), data))
         assert rows[-1].accuracy > rows[0].accuracy + 0.3
         assert (rows[-1].round, rows[-1].sigma, rows[-1].central_epsilon) == (60, 0.0, math.inf)
 
     def test_honest_sigma_meets_the_target_and_the_reduced_one_states_its_epsilon(self, data):
-        (honest, *_), (reduced, *_) = (list(study.train(PLAN, curve(noise), data)) for noise in (HONEST, REDUCED))
+        (honest, *_), (reduced, *_) = (list(script.train(PLAN, curve(noise), data)) for noise in (HONEST, REDUCED))
         assert honest.sigma == honest.honest_sigma > reduced.sigma
         assert honest.central_epsilon <= 1.9 < reduced.central_epsilon
         projection = safe_projection(PLAN.mechanism(500.0))
@@ -216,23 +216,23 @@ class TestRounds:
         assert honest.rate < reduced.rate <= PLAN.rate
 
     def test_all_curves_have_the_same_clients_and_name_their_mode(self, data):
-        rows = [list(study.train(PLAN, curve(REDUCED, mode), data)) for mode in ("exact", "moments")]
+        rows = [list(script.train(PLAN, curve(REDUCED, mode), data)) for mode in ("exact", "moments")]
         assert [r[-1].mode for r in rows] == ["exact", "moments"]
         assert rows[0][-1].reports == rows[1][-1].reports > 0
         assert rows[0][0].accuracy == rows[1][0].accuracy
 
     def test_saved_curve_is_read_instead_of_run(self, data, tmp_path, monkeypatch):
-        at = Study(name="tiny", quick=False, out=tmp_path, folders={"parts": tmp_path / "parts"})
-        first = study.play(PLAN, [curve(REDUCED)], data, at)
-        monkeypatch.setattr(study, "train", None)
-        assert study.play(PLAN, [curve(REDUCED)], data, at) == first
+        at = Simulation(name="tiny", quick=False, out=tmp_path, folders={"parts": tmp_path / "parts"})
+        first = script.play(PLAN, [curve(REDUCED)], data, at)
+        monkeypatch.setattr(script, "train", None)
+        assert script.play(PLAN, [curve(REDUCED)], data, at) == first
         with pytest.raises(TypeError):
-            study.play(PLAN, [curve(HONEST)], data, at)
+            script.play(PLAN, [curve(HONEST)], data, at)
 
     def test_quick_run_writes_a_table_and_checks_only_the_number_of_parameters(self, data, tmp_path, capsys):
-        at = Study(name="tiny", quick=True, out=tmp_path)
+        at = Simulation(name="tiny", quick=True, out=tmp_path)
         wrong = replace(CLAIMS, parameters=1, not_private=1.0)
-        assert study.run(at, PLAN, data, claims=wrong, title="tiny") == 1
+        assert script.run(at, PLAN, data, claims=wrong, title="tiny") == 1
         (line,) = capsys.readouterr().out.splitlines()[-1:]
         assert line == f"FAILS: the network has {{{TINY.dimension}}} parameters, but 1 are claimed"
         above, rows = read_table(tmp_path / "tiny_quick.csv")

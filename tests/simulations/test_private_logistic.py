@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-import private_logistic as study
+import private_logistic as script
 from lib import private_logistic_theory as theory
 from lib.frame import RESULTS, read_rows, read_table
 from private_logistic import DIMENSION, EXACT, MLE, MOMENTS, PEOPLE, PLAIN, PREDICTED, Pass, Row
@@ -19,13 +19,13 @@ def table() -> list[Row]:
 
 
 def test_committed_table_supports_every_claim(table):
-    assert list(study.failures(table)) == []
+    assert list(script.failures(table)) == []
     assert {row.mode for row in table} == {MLE, PLAIN, EXACT, MOMENTS}
     assert len({row.trial for row in table if row.mode == EXACT}) == 4
 
 
 def test_header_has_the_results_of_the_rows(table):
-    assert read_table(TABLE)[0] == list(study.summary(table))
+    assert read_table(TABLE)[0] == list(script.summary(table))
 
 
 @pytest.mark.parametrize(
@@ -41,48 +41,48 @@ def test_header_has_the_results_of_the_rows(table):
 )
 def test_table_that_contradicts_a_claim_is_detected(table, where, change, complaint):
     altered = [replace(row, **change) if (row.level, row.people) == where else row for row in table]
-    assert any(complaint in line for line in study.failures(altered))
+    assert any(complaint in line for line in script.failures(altered))
 
 
 def test_difference_between_moments_and_exact_draws_is_detected(table):
     altered = [replace(row, distance=1.1 * row.distance) if row.mode == MOMENTS else row for row in table]
-    assert any("exact draws have" in line for line in study.failures(altered))
+    assert any("exact draws have" in line for line in script.failures(altered))
 
 
 @pytest.mark.parametrize("level", PREDICTED)
 def test_formula_equals_its_closed_form_without_a_signal(level):
     """For theta* = 0, every gradient has norm 1/2, and H = I/(4d)."""
-    private = study.mechanism(level)
+    private = script.mechanism(level)
     moment = private.second_moment(0.5)
     assert theory.sandwich(private, 0.0) == pytest.approx((4 * DIMENSION) ** 2 * moment, rel=1e-6)
     assert theory.sandwich(None, 0.0) == pytest.approx(4 * DIMENSION**2, rel=1e-9)
 
 
 def test_formula_gives_the_signal_at_the_break_even():
-    at = study.break_even(10.0)
+    at = script.break_even(10.0)
     private = theory.Separated.calibrated(
         dimension=DIMENSION, epsilon_direction=at * DIMENSION, epsilon_magnitude=10.0, max_radius=1.0
     )
     assert theory.sandwich(private, 10.0) / PEOPLE == pytest.approx(100, rel=1e-4)
     assert 1 / 16 < at < 1 / 8
-    assert study.break_even(2.0) == np.inf
+    assert script.break_even(2.0) == np.inf
 
 
 def test_excess_risk_equals_that_of_a_sample_and_is_0_at_the_truth():
     """The tolerance for the mean of 40,000 loss differences is five standard errors (6e-7)."""
     rng = np.random.default_rng(3)
     truth = np.zeros(DIMENSION)
-    truth[0] = study.SIGNAL
+    truth[0] = script.SIGNAL
     theta = truth + 0.7 * rng.standard_normal(DIMENSION)
-    assert study.excess_risk(truth, truth) == pytest.approx(0, abs=1e-12)
+    assert script.excess_risk(truth, truth) == pytest.approx(0, abs=1e-12)
     x = rng.standard_normal((40_000, DIMENSION))
     x /= np.linalg.norm(x, axis=1)[:, None]
-    y = rng.random(len(x)) < study.expit(x @ truth)
+    y = rng.random(len(x)) < script.expit(x @ truth)
     losses = [np.logaddexp(0, np.where(y, -1, 1) * (x @ at)) for at in (theta, truth)]
     differences = losses[0] - losses[1]
     error = differences.std() / 200
-    assert study.excess_risk(theta, truth) == pytest.approx(differences.mean(), abs=5 * error)
-    assert study.excess_risk(theta, truth) > 10 * error
+    assert script.excess_risk(theta, truth) == pytest.approx(differences.mean(), abs=5 * error)
+    assert script.excess_risk(theta, truth) > 10 * error
 
 
 def spread(mode: str, level: str) -> tuple[float, float]:
@@ -92,9 +92,9 @@ def spread(mode: str, level: str) -> tuple[float, float]:
     x /= np.linalg.norm(x, axis=1)[:, None]
     y = rng.random(20) < 0.5
     one = Pass(mode, level, 5 * rng.standard_normal(DIMENSION), np.zeros(DIMENSION))
-    gaps = study.expit(x @ one.theta) - y
+    gaps = script.expit(x @ one.theta) - y
     drawn = [np.sum((one.gradient(x, y, rng) - gaps @ x / 20) ** 2) for _ in range(200)]
-    return float(np.mean(drawn)), sum(study.mechanism(level).variance(abs(gap)) for gap in gaps) / 400
+    return float(np.mean(drawn)), sum(script.mechanism(level).variance(abs(gap)) for gap in gaps) / 400
 
 
 @pytest.mark.parametrize("mode", [EXACT, MOMENTS])
@@ -110,8 +110,8 @@ def test_gradient_at_the_mle_is_0():
     rng = np.random.default_rng(7)
     x = rng.standard_normal((20_000, DIMENSION)).astype(np.float32)
     x /= np.linalg.norm(x, axis=1)[:, None]
-    y = rng.random(len(x)) < study.expit(5 * x[:, 0])
+    y = rng.random(len(x)) < script.expit(5 * x[:, 0])
     for iterations, reached in ((12, True), (1, False)):
-        theta = study.mle(x, y, iterations=iterations)
-        left = np.linalg.norm((study.expit(x @ theta) - y) @ x) / len(y)
+        theta = script.mle(x, y, iterations=iterations)
+        left = np.linalg.norm((script.expit(x @ theta) - y) @ x) / len(y)
         assert (left < 1e-5) == reached

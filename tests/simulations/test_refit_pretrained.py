@@ -8,9 +8,9 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-import refit_pretrained as study
+import refit_pretrained as script
 from lib import refit_images, refit_table, refit_words
-from lib.frame import RESULTS, Study, read_rows, read_table
+from lib.frame import RESULTS, Simulation, read_rows, read_table
 from lib.last_layer import LastLayer
 from lib.network_rounds import HONEST, NOT_PRIVATE, REDUCED, Curve, Data, run_curve
 from lib.refit_table import MIDDLE, SWEPT, Row, cohorts, of
@@ -36,7 +36,7 @@ def rng():
 
 class TestTable:
     def test_committed_table_supports_every_claim(self, table):
-        assert list(study.failures(table)) == []
+        assert list(script.failures(table)) == []
         header, _ = read_table(TABLE)
         assert set(refit_table.header(table, [])) <= set(header)
         assert {row.data for row in table} == {"verified"}
@@ -47,7 +47,7 @@ class TestTable:
             layer = LastLayer(start=np.zeros((1, PARAMETERS[name])))
             largest = WORDS_COHORT if name in (WORDS, FROM_ZEROS) else PLAN.cohort
             plan = replace(PLAN, network=layer, population=population, cohort=largest)
-            wanted = list(study.runs(name, plan))
+            wanted = list(script.runs(name, plan))
             for at, curve in wanted:
                 found = of(table, name, curve.noise, curve.epsilon, cohort=at.cohort, mode=curve.mode)
                 assert found[0].round == 0
@@ -100,7 +100,7 @@ class TestTable:
             replace(row, **change) if (row.task, row.noise, row.epsilon_direction) == wanted and row.round else row
             for row in table
         ]
-        assert any(complaint in line for line in study.failures(altered))
+        assert any(complaint in line for line in script.failures(altered))
 
     @pytest.mark.parametrize(("noise", "accuracy"), [(HONEST, 0.7), (REDUCED, 0.1)])
     def test_wrong_results_with_few_clients_are_detected(self, table, noise, accuracy):
@@ -111,15 +111,15 @@ class TestTable:
             else row
             for row in table
         ]
-        assert any(f"with {few:g} clients per round" in line for line in study.failures(altered))
+        assert any(f"with {few:g} clients per round" in line for line in script.failures(altered))
 
     def test_difference_between_moments_and_drawn_reports_is_detected(self, table):
         altered = [replace(row, accuracy=row.accuracy / 2) if row.mode == "exact" else row for row in table]
-        assert any("with drawn reports differs" in line for line in study.failures(altered))
+        assert any("with drawn reports differs" in line for line in script.failures(altered))
 
     def test_missing_task_is_detected(self, table):
         for name in NAMES:
-            assert any(name in line for line in study.structure([row for row in table if row.task != name]))
+            assert any(name in line for line in script.structure([row for row in table if row.task != name]))
 
 
 def mechanism(row):
@@ -277,10 +277,10 @@ def test_quick_run_saves_a_table_that_passes_its_checks(rng, tmp_path, capsys):
         data=Data(clients=x[:, None], labels=y, test=x, test_labels=y[:, 0], verified=False),
         log_prior=-10.0,
     )
-    at = Study(name="tiny", quick=True, out=tmp_path, folders={"parts": tmp_path / "parts"})
-    rows = study.play(at, task)
-    assert study.play(at, task) == rows
+    at = Simulation(name="tiny", quick=True, out=tmp_path, folders={"parts": tmp_path / "parts"})
+    rows = script.play(at, task)
+    assert script.play(at, task) == rows
     assert {row.noise for row in rows} == {NOT_PRIVATE, HONEST, REDUCED}
     assert "not-private" in capsys.readouterr().out
-    complaints = list(study.structure(rows))
+    complaints = list(script.structure(rows))
     assert f"{NARROW}: {{6}} parameters, 1290 are claimed" in complaints

@@ -5,7 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-import solver as study
+import solver as script
 from lib.frame import RESULTS, read_rows, read_table
 from p2p_labeldp.learning.corrected_loss import minimise, soft_targets
 from solver import LBFGS, OWN_SAGA, SAGA, STANDARDISED, Problem, Row
@@ -30,23 +30,23 @@ def corrected(data) -> Problem:
     features, labels = data
     targets = soft_targets(labels, num_classes=3, distributions=np.full(3, 1 / 3), correction=0.5)
     assert targets.min() < 0
-    return Problem(name="small", loss=study.loss_of(features, targets, 1e-2), labels=None)
+    return Problem(name="small", loss=script.loss_of(features, targets, 1e-2), labels=None)
 
 
 @pytest.fixture
 def plain(data) -> Problem:
     features, labels = data
-    loss = study.loss_of(features, soft_targets(labels, num_classes=3), 1e-2)
+    loss = script.loss_of(features, soft_targets(labels, num_classes=3), 1e-2)
     return Problem(name="small", loss=loss, labels=labels)
 
 
 def test_committed_table_supports_every_claim(table):
-    assert list(study.failures(table)) == []
-    assert len(study.curves(table)) == 10
+    assert list(script.failures(table)) == []
+    assert len(script.curves(table)) == 10
 
 
 def test_header_has_the_ratios_of_the_rows(table):
-    assert read_table(TABLE)[0] == list(study.ratios(table))
+    assert read_table(TABLE)[0] == list(script.ratios(table))
 
 
 @pytest.mark.parametrize(
@@ -66,24 +66,24 @@ def test_table_that_contradicts_a_claim_is_detected(table, solver, change, compl
         replace(row, **change) if row.solver == solver and not (row.iterations == 100 and "iterations" in kept) else row
         for row in table
     ]
-    assert any(complaint in line for line in study.failures(altered))
+    assert any(complaint in line for line in script.failures(altered))
 
 
 def test_standardised_pixels_must_have_a_ratio_of_at_least_ten(table):
     slow = [replace(r, cpu_seconds=r.cpu_seconds / 20) if r.solver == SAGA else r for r in table]
-    complaints = [line for line in study.failures(slow) if "s of SAGA" in line]
+    complaints = [line for line in script.failures(slow) if "s of SAGA" in line]
     assert any(line.startswith(STANDARDISED) for line in complaints)
 
 
-@pytest.mark.parametrize(("kind", "solver"), [("plain", study.by_saga), ("corrected", study.by_own_saga)])
+@pytest.mark.parametrize(("kind", "solver"), [("plain", script.by_saga), ("corrected", script.by_own_saga)])
 def test_saga_and_the_packages_solver_end_at_the_same_minimum(kind, solver, request):
     problem = request.getfixturevalue(kind)
     best = minimise(problem.loss, tolerance=1e-9).weights
     norm = np.linalg.norm(best)
-    assert np.linalg.norm(solver(problem, 300) - best) < study.SAME_WEIGHTS * norm
-    assert np.linalg.norm(solver(problem, 1) - best) > study.SAME_WEIGHTS * norm
+    assert np.linalg.norm(solver(problem, 300) - best) < script.SAME_WEIGHTS * norm
+    assert np.linalg.norm(solver(problem, 1) - best) > script.SAME_WEIGHTS * norm
     heavier = replace(problem, loss=replace(problem.loss, l2=1.1e-2))
-    assert np.linalg.norm(solver(heavier, 300) - best) > study.SAME_WEIGHTS * norm
+    assert np.linalg.norm(solver(heavier, 300) - best) > script.SAME_WEIGHTS * norm
 
 
 def test_loss_without_the_correction_has_another_minimum(plain, corrected):
@@ -92,8 +92,8 @@ def test_loss_without_the_correction_has_another_minimum(plain, corrected):
 
 
 def test_longer_and_longer_runs_reach_the_minimum_unless_limited(plain):
-    rows = list(study.solve(plain, most_iterations=400))
+    rows = list(script.solve(plain, most_iterations=400))
     assert {row.solver for row in rows} == {LBFGS, SAGA}
-    assert [line for line in study.failures(rows) if "ends" in line] == []
-    short = list(study.solve(plain, most_iterations=6))
-    assert any("ends" in line for line in study.failures(short))
+    assert [line for line in script.failures(rows) if "ends" in line] == []
+    short = list(script.solve(plain, most_iterations=6))
+    assert any("ends" in line for line in script.failures(short))

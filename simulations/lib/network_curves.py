@@ -6,8 +6,8 @@ import math
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, replace
 
-from lib.frame import Study
-from lib.kept_curves import once
+from lib.finished import once
+from lib.frame import Simulation
 from lib.network_picture import draw
 from lib.network_rounds import EPSILONS, HONEST, NOT_PRIVATE, REDUCED, Curve, Data, Plan, one_thread, run_curve
 from lib.network_table import Claims, Row, failures, header
@@ -61,12 +61,12 @@ def train(plan: Plan, curve: Curve, data: Data) -> Iterator[Row]:
         )
 
 
-def play(plan: Plan, chosen: Iterable[Curve], data: Data, study: Study) -> list[Row]:
+def play(plan: Plan, chosen: Iterable[Curve], data: Data, simulation: Simulation) -> list[Row]:
     """Runs all curves. Those that an earlier run saved are read."""
     one_thread()
     rows: list[Row] = []
     for curve in chosen:
-        rows += once(study, curve.name, Row, lambda curve=curve: _with_progress(curve, train(plan, curve, data)))
+        rows += once(simulation, curve.name, Row, lambda curve=curve: _with_progress(curve, train(plan, curve, data)))
     return rows
 
 
@@ -76,14 +76,16 @@ def _with_progress(curve: Curve, rows: Iterable[Row]) -> Iterator[Row]:
         yield row
 
 
-def run(study: Study, plan: Plan, data: Data, *, claims: Claims, title: str) -> int:
+def run(simulation: Simulation, plan: Plan, data: Data, *, claims: Claims, title: str) -> int:
     """Runs all curves, writes table and figure, and returns the exit status."""
-    if study.quick:
+    if simulation.quick:
         plan = quick(plan)
-    rows = play(plan, curves(plan), data, study)
-    study.write_table((asdict(row) for row in rows), header=header(rows, plan))
-    draw(rows, study, plan, title)
+    rows = play(plan, curves(plan), data, simulation)
+    simulation.write_table((asdict(row) for row in rows), header=header(rows, plan))
+    draw(rows, simulation, plan, title)
     found = list(failures(rows, plan, claims))
-    if study.quick:
+    if simulation.quick:
         found = [line for line in found if "parameters" in line]
-    return study.verdict(found, held="the number of parameters is right" if study.quick else "all claims hold")
+    return simulation.verdict(
+        found, held="the number of parameters is right" if simulation.quick else "all claims hold"
+    )

@@ -1,0 +1,54 @@
+"""Most simulations and benchmarks are too slow for a test. These tests find those that a renamed name has broken."""
+
+import ast
+import importlib
+import inspect
+import runpy
+import sys
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).parents[2]
+SCRIPTS = sorted([*ROOT.glob("simulations/*.py"), *ROOT.glob("benchmarks/*.py")])
+SHARED = sorted(ROOT.glob("simulations/lib/*.py"))
+
+
+def missing_names(source):
+    """Returns what the source takes from the package in vain: in any import, or as attribute of an imported module."""
+    nodes = list(ast.walk(ast.parse(source)))
+    imported, missing = {}, []
+    for node in nodes:
+        if isinstance(node, ast.ImportFrom) and node.module.startswith("p2p_labeldp"):
+            module = importlib.__import__(node.module, fromlist=[alias.name for alias in node.names])
+            for alias in node.names:
+                if hasattr(module, alias.name):
+                    imported[alias.asname or alias.name] = getattr(module, alias.name)
+                else:
+                    missing.append(alias.name)
+    for node in nodes:
+        if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name):
+            owner = imported.get(node.value.id)
+            if inspect.ismodule(owner) and not hasattr(owner, node.attr):
+                missing.append(ast.unparse(node))
+    return missing
+
+
+@pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.name)
+def test_script_imports_and_prints_its_help(script, monkeypatch, capsys):
+    monkeypatch.syspath_prepend(script.parent)
+    monkeypatch.setattr(sys, "argv", [script.name, "--help"])
+    with pytest.raises(SystemExit) as ended:
+        runpy.run_path(str(script), run_name="__main__")
+    assert ended.value.code == 0
+    assert capsys.readouterr().out.startswith("usage:")
+
+
+def test_scripts_use_only_names_that_the_package_has():
+    missing = {path.name: missing_names(path.read_text(encoding="utf-8")) for path in SCRIPTS + SHARED}
+    assert {name: names for name, names in missing.items() if names} == {}
+
+
+def test_missing_names_are_found():
+    source = "def late():\n    from p2p_labeldp import config, gone\n    config.load, config.lost"
+    assert missing_names(source) == ["gone", "config.lost"]
