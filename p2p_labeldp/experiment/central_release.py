@@ -79,7 +79,7 @@ def play(
     count = int(clusters.max()) + 1
     rng = randomness.curator(seed)
     if isinstance(mechanism, MaskedCounts):
-        released = mechanism.release(labels, clusters, count=count, rng=rng, words=randomness.ShareWords(seed))
+        released = mechanism.release(labels, clusters, count=count, rng=rng, words=ShareWords(seed))
     else:
         released = mechanism.release(labels, clusters, count=count, rng=rng)
     targets = None

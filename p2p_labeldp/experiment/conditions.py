@@ -43,7 +43,7 @@ def _needed(prepared: PreparedRun, played: EngineResult, lost: list[int], left: 
     """Returns the smallest tolerated loss that would have saved all ``lost`` clusters, or None if there is none."""
     from p2p_labeldp.accounting import leaving  # imports scipy.stats, which takes half a second
 
-    terms, mechanism = prepared.study.terms, prepared.mechanism
+    parameters, mechanism = prepared.study.terms, prepared.mechanism
     rosters: dict[int, set[Name]] = defaultdict(set)
     for event in played.facts:
         if isinstance(event, Listed):
@@ -53,11 +53,11 @@ def _needed(prepared: PreparedRun, played: EngineResult, lost: list[int], left: 
 
     def reports(members: set[Name], loss: float) -> float:
         size, gone = len(members), len(members & left)
-        if size < terms.minimum_size or loss <= terms.tolerated_loss:  # the cluster was lost for another reason
+        if size < parameters.minimum_size or loss <= parameters.tolerated_loss:  # it was lost for another reason
             return 0.0
         least = holding_minimum(size, loss)
         if isinstance(mechanism, MaskedCounts):  # the members that left must be why it failed
-            failed = size - gone < holding_minimum(size, terms.tolerated_loss)
+            failed = size - gone < holding_minimum(size, parameters.tolerated_loss)
             return float(failed and mechanism.group(size).quorum <= least <= size - gone)
         # Lost messages also cost probes and ready records. The members' own counts include these.
         if prepared.config.conditions.affect_messages:
@@ -66,5 +66,5 @@ def _needed(prepared: PreparedRun, played: EngineResult, lost: list[int], left: 
                 return 0.0
         return float(leaving.enough_hold(size, loss, left=gone, members=len(members & held)))
 
-    needed = [rosters[group] for group in ([0] if terms.masking and terms.masking.one_group else lost)]
+    needed = [rosters[group] for group in ([0] if parameters.masking and parameters.masking.one_group else lost)]
     return leaving.least_tolerated_loss(lambda loss: math.prod(reports(members, loss) for members in needed))

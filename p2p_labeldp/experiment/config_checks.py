@@ -29,12 +29,6 @@ def check_engine(engine: str) -> str:
     return engine
 
 
-def known_engine(engine: str) -> str:
-    """Returns ``engine`` if there is one of that name. Deployed rounds are planned as ``processes`` on any system."""
-    table.named(engine)
-    return engine
-
-
 def with_kind(config: Config, kind: Kind | None) -> Config:
     """Returns the configuration with the key of ``kind``, which is a user's mechanism or an entry of the table."""
     if kind is None:
@@ -45,6 +39,7 @@ def with_kind(config: Config, kind: Kind | None) -> Config:
 
 
 def check_supported(config: Config, engine: str) -> None:
+    """Refuses settings that the engine cannot run."""
     kind, has_peers = config.mechanism.kind, table.named(engine).has_peers
     if not table.named(engine).has_virtual_network:
         config.conditions.refuse()
@@ -102,15 +97,20 @@ def check_flip(config: Config, num_classes: int) -> None:
         )
 
 
-def check_rows(config: Config, peers: int, engine: str) -> None:
-    """Checks that a user's table has enough rows for the clusters, and not too many for the engine."""
-    least, count = config.clusters.minimum_size, config.clusters.count
+def check_one_cluster(peers: int, least: int) -> None:
+    """Checks that a user's table has enough rows for one cluster of the size ``least``."""
     if peers < least:
         raise ConfigurationError(
             f"{peers} rows are left for training, fewer than the {least} that one cluster needs; add rows, or --set"
             " clusters.minimum_size to a smaller size, which needs more noise",
             field="data.csv",
         )
+
+
+def check_rows(config: Config, peers: int, engine: str) -> None:
+    """Checks that a user's table has enough rows for the clusters, and not too many for the engine."""
+    least, count = config.clusters.minimum_size, config.clusters.count
+    check_one_cluster(peers, least)
     if count > max(1, peers // least):
         raise ConfigurationError(
             f"{count} given; {peers} rows for training allow at most {peers // least}, with {least} or more each; use"

@@ -1,4 +1,4 @@
-"""Runs one round as the learner of independently operated peers, and trains a model on their reports."""
+"""Runs one round as the learner of independently operated peers, and saves its result."""
 
 from __future__ import annotations
 
@@ -13,24 +13,20 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from p2p_labeldp.config import Config, config_hash
+from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.events import Accepted, Event, Outcome, SumEnded, Traffic
-from p2p_labeldp.experiment import config_checks, preparation, public_round, run_round, training
-from p2p_labeldp.experiment.guarantees import guarantees_of
+from p2p_labeldp.events import Accepted, Event, SumEnded
+from p2p_labeldp.experiment import config_checks, deployed_result, preparation
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
-from p2p_labeldp.experiment.run_experiment import Run, save_run, versions
+from p2p_labeldp.experiment.run_experiment import Run, save_run
 from p2p_labeldp.experiment.run_round import NoProgress, Progress
 from p2p_labeldp.network import event_loop
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Secret
-from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.run_directory import RunDirectory
-from p2p_labeldp.results.statement import Engine, StatementInputs
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import LearnerSetup
@@ -78,15 +74,14 @@ async def lead(
     """
     from p2p_labeldp.network import learner
 
-    began, progress, config = time.monotonic() - prepared.seconds, progress or NoProgress(), prepared.config
-    terms = prepared.deployed_terms
-    keys, proposal = setup.keys, setup.proposal
+    began, progress = time.monotonic() - prepared.seconds, progress or NoProgress()
+    parameters, keys = prepared.deployed_terms, setup.keys
     opened_at: float | None = None
     resumed = learner.in_a_round(setup.store)
     if not resumed:
-        config_checks.check_deployable(config)
-    if proposal is not None and not resumed:
-        opened_at = learner.check_proposal(proposal, terms=terms, keys=keys).opened  # before it listens
+        config_checks.check_deployable(prepared.config)
+    if setup.proposal is not None and not resumed:
+        opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
     events: list[Event] = []
 
     def on_event(event: Event) -> None:
@@ -100,34 +95,34 @@ async def lead(
             say(f"{event.at:6.1f} s  group {event.group} has no sum: {event.failure}")
 
     def announce(address: Address) -> None:
-        left = terms.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
+        left = parameters.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
         what = "it resumes its interrupted round" if resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}")
-        say(f"classes: {','.join(terms.classes)}")
-        if terms.quorum and terms.enrolment_key is None:
-            say(f"joining can end with {terms.quorum} peers, and anyone can be one of them; enrolments prevent that")
+        say(f"classes: {','.join(parameters.classes)}")
+        if (quorum := parameters.quorum) and parameters.enrolment_key is None:
+            say(f"joining can end with {quorum} peers, and anyone can be one of them; enrolments prevent that")
         if setup.announce is not None:
             setup.announce(address)
 
-    async def parameters() -> RoundParameters:
-        return terms
+    async def planned() -> RoundParameters:
+        return parameters
 
     progress.playing(
         peers=0, clusters=len(prepared.sizes), engine="processes", pace=replace(prepared.pace, clock="real")
     )
     linger = learner.LINGER_SECONDS if setup.linger is None else setup.linger
     listening = replace(setup, sink=on_event, announce=announce, retold=events.append, linger=linger)
-    collected = await learner.run_learner(parameters, listening, stopped)
+    collected = await learner.run_learner(planned, listening, stopped)
     progress.learning()
-    done = await asyncio.to_thread(_trained, prepared, collected, events, keys, began)
+    done = await asyncio.to_thread(deployed_result.trained, prepared, collected, events, keys, began)
     if out is not None and setup.store is not None:
         await asyncio.to_thread(save_run, done, out)
     elif out is not None:
-        await _keep_at_last(done, out, stopped)
+        await _save_at_last(done, out, stopped)
     return done
 
 
-async def _keep_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) -> None:
+async def _save_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) -> None:
     """Saves a result whose reports are in no state file. It tries until it succeeds, since peers have their receipts.
 
     Raises:
@@ -139,7 +134,7 @@ async def _keep_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) ->
             return await asyncio.to_thread(save_run, done, out)
         except OSError as exc:
             problem = f"{str(out.path)!r} can't be written: {exc.strerror or exc}"
-        if stopped.is_set() and (place := await asyncio.to_thread(_kept_elsewhere, done)) is not None:
+        if stopped.is_set() and (place := await asyncio.to_thread(_saved_elsewhere, done)) is not None:
             raise OSError(f"{problem}; the result is saved in {place!r} instead")
         if not warned:
             warned = True
@@ -151,56 +146,12 @@ async def _keep_at_last(done: Run, out: RunDirectory, stopped: asyncio.Event) ->
         await asyncio.sleep(_RETRY_SECONDS)
 
 
-def _kept_elsewhere(done: Run) -> str | None:
+def _saved_elsewhere(done: Run) -> str | None:
     """Saves a result in a new temporary directory, and returns its path; None if that fails too."""
     with suppress(OSError), tempfile.TemporaryDirectory(prefix="p2p-labeldp-") as scratch:
         save_run(done, RunDirectory(Path(scratch)))
         return str(Path(scratch).rename(f"{scratch}-result"))
     return None
-
-
-def _trained(prepared: PreparedRun, collected: Collected, events: list[Event], keys: Keys, began: float) -> Run:
-    """Trains on the reports, and returns the model with the round's guarantees."""
-    config = prepared.config
-    noisy = run_round.noisy_of(prepared, collected)
-    members = sum(roster.size for roster in collected.rosters)
-    counts = {Outcome.REPORTED.value: len(noisy.labels), Outcome.UNREACHABLE.value: members - len(noisy.labels)}
-    traffic = [event for event in events if isinstance(event, Traffic)]
-    model = training.fit(prepared, noisy)
-    result = Result(
-        peers=members,
-        outcomes={name: count for name, count in counts.items() if count},
-        **guarantees_of(prepared, collected.rosters, collected.counted),
-        accuracy=training.accuracy_of(prepared, model),
-        seconds={"total": time.monotonic() - began},
-        messages=sum(event.messages for event in traffic),
-        bytes=sum(event.bytes for event in traffic),
-        config_hash=config_hash(config),
-        seed=None,
-        versions=versions(),
-        complete=collected.complete,
-        unverified=not prepared.split.verified,
-        verdict=training.held_out_verdict(prepared, model, noisy, noisy.flips or {})
-        if training.has_risks(prepared)
-        else None,
-    )
-    basis = StatementInputs(
-        engine=Engine.DEPLOYMENT,
-        num_classes=len(prepared.split.label_space),
-        rosters=collected.rosters,
-        evidence=collected.evidence,
-        keys=keys,
-    )
-    return Run(
-        result=result,
-        facts=list(dict.fromkeys(events)),  # a restarted learner can publish the events of its rosters twice
-        noisy=noisy,
-        config=config,
-        basis=basis,
-        model=model,
-        reading=public_round.reading_of(prepared),
-        mechanism=prepared.mechanism,
-    )
 
 
 def prepared_for(config: Config | PublicRound, setup: LearnerSetup, say: Callable[[str], None]) -> PreparedRun:
@@ -236,16 +187,9 @@ def learn_from_peers(
     progress: Progress | None = None,
     **setup: Any,
 ) -> Run:
-    """Runs one round as the learner of a deployment, like ``learn``, with the fields of its setup as keywords.
+    """Runs ``learn`` for the learner with the secret ``coins``.
 
-    Args:
-        config: Parameters of the round.
-        coins: The learner's secret.
-        say: Receives lines of progress.
-        stopping: Ends the round early.
-        on_fact: Receives each event, in place of ``say``.
-        progress: Is notified of each stage and event.
-        setup: ``host``, ``port`` and further fields of ``LearnerSetup``.
+    ``setup`` has ``host``, ``port`` and further fields of ``LearnerSetup``. ``on_fact`` is its ``sink``.
     """
     from p2p_labeldp.network.learner import LearnerSetup
 

@@ -79,8 +79,8 @@ class PublicRound(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
         unset = [phase for phase in _LEAST_SECONDS if getattr(self.config.exchange.deadlines, phase) is None]
         longer: dict[str, Any] = {phase: max(getattr(local.pace, phase), _LEAST_SECONDS[phase]) for phase in unset}
         pace = replace(local.pace, **longer)
-        terms = msgspec.structs.replace(local.study.terms, deadlines=pace.deadlines())
-        return replace(local, pace=pace, study=replace(local.study, terms=terms), reading=self.reading)
+        parameters = msgspec.structs.replace(local.study.terms, deadlines=pace.deadlines())
+        return replace(local, pace=pace, study=replace(local.study, terms=parameters), reading=self.reading)
 
 
 def of(prepared: PreparedRun) -> PublicRound:
@@ -123,12 +123,9 @@ def read(file: str, overrides: Sequence[str] = ()) -> PublicRound:
 
 
 def of_table(config: Config, *, suggest: bool, say: Callable[[str], None]) -> PublicRound:
-    """Reads the table ``data.csv`` as public features for the classes ``data.classes``, and fits the clusters to it.
+    """Reads the table ``data.csv`` as public features for the classes ``data.classes``, and calls ``of_features``.
 
-    Args:
-        config: The settings. ``data.label`` is not used: every column is a feature, unless it is left out.
-        suggest: As in ``of_features``.
-        say: Receives notes on the table, and warnings.
+    Every column is a feature, unless it is left out. ``say`` receives notes on the table, and warnings.
 
     Raises:
         ConfigurationError: The table cannot be read or is ambiguous, or a setting does not fit it.
@@ -152,16 +149,10 @@ def of_table(config: Config, *, suggest: bool, say: Callable[[str], None]) -> Pu
 
 
 def of_features(config: Config, rows: npt.NDArray[np.float64], reading: TableReading, *, suggest: bool) -> PublicRound:
-    """Fits the clusters to public features.
+    """Fits the clusters to public features, shape (n, d): those of the peers, or a sample of similar ones.
 
-    The rows can be those of the peers, or a sample of similar ones. The clusters are made for ``exchange.quorum``
-    peers, by default one for each row.
-
-    Args:
-        config: The settings.
-        rows: The features, shape (n, d).
-        reading: The classes, and how columns became these features.
-        suggest: Whether to choose the number of clusters, instead of taking ``clusters.count``.
+    The clusters are made for ``exchange.quorum`` peers, by default one for each row. With ``suggest``, their number is
+    chosen here instead of by ``clusters.count``.
 
     Raises:
         ConfigurationError: There are too few peers for one cluster, or more clusters than rows.

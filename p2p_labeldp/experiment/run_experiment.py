@@ -29,18 +29,6 @@ from p2p_labeldp.results.run_directory import RunDirectory
 from p2p_labeldp.results.statement import StatementInputs
 from p2p_labeldp.results.statement.event_summary import tells_who_asked_whom
 
-
-def save_run(done: Run, directory: RunDirectory) -> None:
-    """Writes all files of a run."""
-    result, noisy, config = done.result, done.noisy, done.config
-    model = {} if done.reading is None or done.model is None else saved_model.files(done.model, noisy, done.reading)
-
-    def more(digest: str) -> dict[str, str | bytes]:
-        return model | statement.files(digest, result=result, config=config, noisy=noisy, basis=done.basis, model=model)
-
-    directory.write(result=result, facts=done.facts, noisy=noisy, config=config, more=more)
-
-
 _VERSIONED = ("numpy", "scipy", "scikit-learn", "networkx", "msgspec", "cryptography", "pynacl", "aiohttp")
 
 
@@ -85,18 +73,9 @@ def run(
     clustered: Clustered | None = None,
     kind: Kind | None = None,
 ) -> Run:
-    """Prepares an experiment, runs its round, trains a model and measures it.
+    """Prepares an experiment, runs its round, trains a model and measures it. ``prepare`` describes the arguments.
 
-    Args:
-        config: What to run.
-        engine: ``processes``, ``virtual`` or ``population``.
-        seed: The same seed gives the same transcript, reports and accuracy on every engine. None gives another round
-            each time.
-        progress: Receives the progress.
-        table: A user's table, in place of the configured data.
-        data_directory: As in ``prepare``.
-        clustered: As in ``prepare``.
-        kind: As in ``prepare``.
+    The same seed gives the same transcript, reports and accuracy on every engine. None gives another round each time.
 
     Raises:
         ConfigurationError: The configuration is invalid; nothing was started.
@@ -124,6 +103,7 @@ def run(
     accounting = time.monotonic()
     guarantees = guarantees_of(prepared, played.rosters, played.counted)
     ended = time.monotonic()
+    flips = {cluster.id: cluster.flip_probability or 0.0 for cluster in guarantees["clusters"]}
     result = Result(
         peers=len(prepared.study),
         outcomes=played.outcomes,
@@ -146,15 +126,13 @@ def run(
         notes=[*prepared.notes, *[kind.explanation] * (kind.key == OWN)],
         clock=config.network.clock if engine_table.named(engine).has_processes else None,
         conditions=played.conditions,
-        verdict=training.held_out_verdict(
-            prepared, model, played.noisy, {one.id: one.flip_probability or 0.0 for one in guarantees["clusters"]}
-        ),
+        verdict=training.held_out_verdict(prepared, model, played.noisy, flips),
     )
     too_small = int(prepared.sizes[prepared.sizes < max(2, prepared.study.terms.minimum_size)].sum())
     can_fail = engine_table.named(engine).has_peers and not played.conditions
     return Run(
         result=result,
-        facts=played.facts if seed is not None else _Shareable(played.facts),
+        facts=played.facts if seed is not None else run_round.LazyEvents(partial(_shareable, played.facts)),
         noisy=played.noisy,
         config=config,
         basis=run_round.basis_of(prepared, played),
@@ -176,12 +154,7 @@ def accuracy(
 ) -> tuple[Accuracy, list[int]]:
     """Returns the accuracy after a round on the population engine, and the cluster sizes. Computes no guarantee.
 
-    Args:
-        config: What to run.
-        seed: Seed of the run.
-        release: Maps one cluster's true labels to its reported labels. If given, it is used instead of the engine.
-        table: A user's table, in place of the configuration's data.
-        kind: As in ``prepare``.
+    A given ``release`` is used instead of the engine. ``prepare`` describes the other arguments.
 
     Raises:
         ConfigurationError: The configuration is invalid.
@@ -191,33 +164,39 @@ def accuracy(
     return training.accuracy_of(prepared, training.fit(prepared, noisy)), prepared.sizes.tolist()
 
 
+def save_run(done: Run, directory: RunDirectory) -> None:
+    """Writes all files of a run."""
+    result, noisy, config = done.result, done.noisy, done.config
+    model = {} if done.reading is None or done.model is None else saved_model.files(done.model, noisy, done.reading)
+
+    def more(digest: str) -> dict[str, str | bytes]:
+        return model | statement.files(digest, result=result, config=config, noisy=noisy, basis=done.basis, model=model)
+
+    directory.write(result=result, facts=done.facts, noisy=noisy, config=config, more=more)
+
+
 def versions() -> dict[str, str]:
     """Returns the versions of the software that a result depends on."""
     found = {name.replace("-", "_"): metadata.version(name) for name in _VERSIONED}
     return {"p2p_labeldp": __version__, "python": platform.python_version(), **found}
 
 
-@dataclass(frozen=True, slots=True)
-class _Shareable:
-    """The events of a run, except those that reveal which member each peer asked.
+def _shareable(events: Iterable[Event]) -> Iterator[Event]:
+    """Yields the events of a run, except those that reveal which member each peer asked.
 
     Such events would link a report to the owner of its label. The saved run would then guarantee the local epsilon
     only. Events about the learner's own requests are kept. Of the traffic only the total is kept, because the bytes of
     one peer depend on whom it called.
     """
-
-    facts: Iterable[Event]
-
-    def __iter__(self) -> Iterator[Event]:
-        learner: set[str] | None = None
-        traffic: list[Traffic] = []
-        for event in self.facts:
-            if learner is None and isinstance(event, Exchanged):  # the only event whose meaning depends on the learner
-                learner = {other.id for other in self.facts if isinstance(other, Opened)}
-            if isinstance(event, Traffic):
-                traffic.append(event)
-            elif not tells_who_asked_whom(event, learner or set()):
-                yield event
-        if traffic:
-            messages, size = sum(one.messages for one in traffic), sum(one.bytes for one in traffic)
-            yield Traffic(peer="learner", messages=messages, bytes=size)
+    learner: set[str] | None = None
+    traffic: list[Traffic] = []
+    for event in events:
+        if learner is None and isinstance(event, Exchanged):  # the only event whose meaning depends on the learner
+            learner = {other.id for other in events if isinstance(other, Opened)}
+        if isinstance(event, Traffic):
+            traffic.append(event)
+        elif not tells_who_asked_whom(event, learner or set()):
+            yield event
+    if traffic:
+        messages, size = sum(one.messages for one in traffic), sum(one.bytes for one in traffic)
+        yield Traffic(peer="learner", messages=messages, bytes=size)

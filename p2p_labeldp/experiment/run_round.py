@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Protocol
 
@@ -24,6 +24,7 @@ from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.engines.phase_lengths import Pace
 from p2p_labeldp.events import Committed, Counted, Ended, Event, Outcome, Reason
 from p2p_labeldp.experiment import central_release, conditions, training
+from p2p_labeldp.experiment.guarantees import guarantees_of
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import nearest_distributions
 from p2p_labeldp.protocol.roster import plan_for, plan_together
@@ -39,15 +40,12 @@ class Progress(Protocol):
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """Called when the round begins."""
-        ...
 
     def happened(self, fact: Event) -> None:
         """Called with each event. Only the engine ``processes`` passes events on during the round."""
-        ...
 
     def learning(self) -> None:
         """Called when the round is over and training begins."""
-        ...
 
 
 class NoProgress:
@@ -89,14 +87,10 @@ def starting(engine: str) -> AbstractContextManager[None]:
 
 def play(prepared: PreparedRun, progress: Progress) -> RoundResult:
     """Runs the round on the chosen engine."""
-    return _peers(prepared, progress) if table.named(prepared.engine).has_peers else _population(prepared)
-
-
-def _peers(prepared: PreparedRun, progress: Progress) -> RoundResult:
-    """Runs the round with peers that exchange messages."""
-    played = (
-        _processes(prepared, progress) if table.named(prepared.engine).has_processes else virtual.play(prepared.study)
-    )
+    engine = table.named(prepared.engine)
+    if not engine.has_peers:
+        return _population(prepared) if prepared.mechanism is None else _central(prepared, prepared.mechanism)
+    played = _processes(prepared, progress) if engine.has_processes else virtual.play(prepared.study)
     return RoundResult(
         facts=played.facts,
         outcomes=count_outcomes(played.facts, len(prepared.study)),
@@ -134,14 +128,13 @@ def _processes(prepared: PreparedRun, progress: Progress) -> EngineResult:
 
 
 def _account_for_plans(prepared: PreparedRun) -> None:
-    config, terms = prepared.config, prepared.study.terms
+    parameters = prepared.study.terms
     rosters = [
-        CollectedRoster.of(cluster, plan_for(size, terms))
+        CollectedRoster.of(cluster, plan_for(size, parameters))
         for cluster, size in enumerate(prepared.sizes.tolist())
-        if size >= max(2, terms.minimum_size)
+        if size >= max(2, parameters.minimum_size)
     ]
-    clusters = round_guarantees.of_clusters(rosters, config, len(terms.classes))
-    round_guarantees.of_views(rosters, clusters, config, len(terms.classes))
+    guarantees_of(prepared, rosters, ())
 
 
 def basis_of(prepared: PreparedRun, played: RoundResult) -> StatementInputs:
@@ -155,65 +148,57 @@ def basis_of(prepared: PreparedRun, played: RoundResult) -> StatementInputs:
     )
 
 
+def reports_of(collected: Collected, width: int, names: tuple[str, ...] | None) -> NoisyReports:
+    """Returns the learner's reports of flipped labels as arrays. Each has ``width`` features."""
+    reports = collected.reports
+    return NoisyReports(
+        peers=[report.peer for report in reports],
+        clusters=np.array([report.cluster for report in reports], dtype=np.int64),
+        features=np.array([report.features for report in reports], dtype=np.float64).reshape(len(reports), width),
+        labels=np.array([report.label for report in reports], dtype=np.int64),
+        flips={roster.cluster: roster.flip_probability for roster in collected.rosters},
+        names=names,
+    )
+
+
 def noisy_of(prepared: PreparedRun, collected: Collected) -> NoisyReports:
     """Returns the learner's reports as arrays. With masked counts, each report also gets a soft training target: the
     label distribution estimated from its cluster's noisy counts."""
-    reports, width = collected.reports, prepared.study.features.shape[1]
-    clusters, counts, targets = np.array([report.cluster for report in reports], dtype=np.int64), None, None
-    if collected.counted:
-        counts = np.zeros((len(prepared.sizes), len(prepared.split.label_space)), dtype=np.int64)
-        for counted in collected.counted:
-            counts[counted.cluster] = counted.counts
-        targets = nearest_distributions(counts, np.bincount(clusters, minlength=len(counts)))[clusters]
-    return NoisyReports(
-        peers=[report.peer for report in reports],
-        clusters=clusters,
-        counts=counts,
-        targets=targets,
-        features=np.array([report.features for report in reports], dtype=np.float64).reshape(len(reports), width),
-        labels=np.array([report.label for report in reports], dtype=np.int64),
-        flips=None if collected.counted else {roster.cluster: roster.flip_probability for roster in collected.rosters},
-        names=prepared.split.feature_names,
-    )
+    noisy = reports_of(collected, prepared.study.features.shape[1], prepared.split.feature_names)
+    if not collected.counted:
+        return noisy
+    counts = np.zeros((len(prepared.sizes), len(prepared.split.label_space)), dtype=np.int64)
+    for counted in collected.counted:
+        counts[counted.cluster] = counted.counts
+    distributions = nearest_distributions(counts, np.bincount(noisy.clusters, minlength=len(counts)))
+    return replace(noisy, counts=counts, targets=distributions[noisy.clusters], flips=None)
 
 
 def _population(prepared: PreparedRun) -> RoundResult:
     """Runs the round as arrays. A cluster below the minimum size abstains, as its peers would on a network."""
-    if prepared.mechanism is not None:
-        return _central(prepared, prepared.mechanism)
-    terms, study, exchange = prepared.study.terms, prepared.study, prepared.config.exchange.kind
-    began = time.monotonic()
-    if exchange != PERMUTE:
-        plan_together(prepared.sizes.tolist(), terms)
-    rosters = []
-    for cluster, size in enumerate(prepared.sizes.tolist()):
-        if exchange == PERMUTE:
-            plan = round_guarantees.plan_for_permutation(
-                size, terms.target_epsilon, terms.flip_probability, len(terms.classes)
-            )
-        else:
-            plan = plan_for(size, terms)
-        rosters.append(CollectedRoster.of(cluster, plan))
-    flips = [roster.flip_probability for roster in rosters]
+    began, local, exchange = time.monotonic(), prepared.study, prepared.config.exchange.kind
+    parameters, sizes, classes = local.terms, prepared.sizes.tolist(), len(local.terms.classes)
+    if exchange == PERMUTE:
+        target, flip = parameters.target_epsilon, parameters.flip_probability
+        plans = [round_guarantees.plan_for_permutation(size, target, flip, classes) for size in sizes]
+    else:
+        plan_together(sizes, parameters)
+        plans = [plan_for(size, parameters) for size in sizes]
+    flips = [plan.flip_probability for plan in plans]
     played = population.play(
-        study.labels,
-        prepared.clusters,
-        flips,
-        seed=study.seed,
-        exchange=exchange,
-        num_classes=len(terms.classes),
+        local.labels, prepared.clusters, flips, seed=local.seed, exchange=exchange, num_classes=classes
     )
-    taking_part = (prepared.sizes >= terms.minimum_size)[prepared.clusters]
+    taking_part = (prepared.sizes >= parameters.minimum_size)[prepared.clusters]
     reporters = np.flatnonzero(taking_part)
     counts = {Outcome.REPORTED.value: len(reporters), Outcome.ABSTAINED.value: len(taking_part) - len(reporters)}
     return RoundResult(
-        facts=_LazyEvents(partial(_population_events, played, taking_part)),
+        facts=LazyEvents(partial(_population_events, played, taking_part)),
         outcomes={name: count for name, count in counts.items() if count},
-        rosters=rosters,
+        rosters=[CollectedRoster.of(cluster, plan) for cluster, plan in enumerate(plans)],
         noisy=NoisyReports(
             peers=reporters.tolist(),
             clusters=played.clusters[reporters],
-            features=study.features[reporters],
+            features=local.features[reporters],
             labels=played.reports[reporters].astype(np.int64),
             flips=dict(enumerate(flips)),
             names=prepared.split.feature_names,
@@ -224,36 +209,23 @@ def _population(prepared: PreparedRun) -> RoundResult:
 
 def _central(prepared: PreparedRun, mechanism: AnyMechanism) -> RoundResult:
     """Releases all labels at once. No peer abstains, because none waits for another."""
-    began, study = time.monotonic(), prepared.study
+    began, local, risks = time.monotonic(), prepared.study, training.has_risks(prepared)
     played = central_release.play(
-        mechanism,
-        study.labels,
-        prepared.clusters,
-        seed=study.seed,
-        features=study.features,
-        risks=training.has_risks(prepared),
+        mechanism, local.labels, prepared.clusters, seed=local.seed, features=local.features, risks=risks
     )
+    noisy = prepared.reported(played.labels)
     return RoundResult(
-        facts=_LazyEvents(played.facts),
-        outcomes={Outcome.REPORTED.value: len(study)},
+        facts=LazyEvents(played.facts),
+        outcomes={Outcome.REPORTED.value: len(local)},
         rosters=[],
-        noisy=NoisyReports(
-            peers=range(len(study)),
-            clusters=played.clusters,
-            features=study.features,
-            labels=played.labels,
-            targets=played.targets,
-            names=prepared.split.feature_names,
-            counts=played.counts,
-            feature_sums=played.feature_sums,
-        ),
+        noisy=replace(noisy, targets=played.targets, counts=played.counts, feature_sums=played.feature_sums),
         counted=played.counted(),
         seconds={"round": time.monotonic() - began},
     )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _LazyEvents:
+class LazyEvents:
     """Iterable that creates a round's events on demand, because a million peers have four million events."""
 
     generate: Callable[[], Iterator[Event]]
@@ -283,6 +255,4 @@ def released(prepared: PreparedRun, release: Release) -> NoisyReports:
     for cluster in range(len(prepared.sizes)):
         members = np.flatnonzero(prepared.clusters == cluster)
         reported[members] = release(labels[members])
-    return NoisyReports(
-        peers=list(range(len(labels))), clusters=prepared.clusters, features=prepared.study.features, labels=reported
-    )
+    return prepared.reported(reported)

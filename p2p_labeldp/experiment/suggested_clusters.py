@@ -25,7 +25,7 @@ import numpy.typing as npt
 from p2p_labeldp.accounting import planning
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.clustering import Clustered
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.experiment import config_checks
 from p2p_labeldp.mechanisms import kinds, masked_counts
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.randomized_response import largest_flip
@@ -65,14 +65,9 @@ class Suggestion:
 def count_for(
     rows: int, minimum_size: int, num_classes: int = 2, *, kind: str = kinds.RESAMPLING, target_epsilon: float = 1.0
 ) -> int:
-    """Returns the suggested number of clusters.
+    """Returns the suggested number of clusters for so many training rows, and the mechanism ``kind``.
 
-    Args:
-        rows: Number of training rows.
-        minimum_size: Smallest size of a cluster.
-        num_classes: Number of classes.
-        kind: Name of the mechanism, as in the setting ``mechanism.kind``.
-        target_epsilon: Epsilon of masked counts. It does not matter for other mechanisms.
+    Only masked counts need ``target_epsilon``.
     """
     most = MOST_MEMBERS if num_classes == 2 else MOST_MEMBERS_OF_CLASSES
     count = max(round(FACTOR * math.sqrt(rows)), rows // most)
@@ -92,26 +87,14 @@ def suggest(
     seed: int,
     kind: str = kinds.RESAMPLING,
 ) -> Suggestion:
-    """Suggests clusters for the features of the training rows.
+    """Suggests clusters for the features of the training rows, shape (n, d).
 
-    Args:
-        features: Features of the training rows, shape (n, d).
-        num_classes: Number of classes.
-        target_epsilon: Epsilon against the learner alone, at delta = 1/s^2 for a cluster of size s.
-        tolerated_loss: Share of a cluster's members that may get no answer.
-        minimum_size: Smallest size of a cluster.
-        seed: Seed of KMeans.
-        kind: Name of the mechanism, as in the setting ``mechanism.kind``.
+    ``seed`` is that of KMeans. Epsilon, loss, size and kind are the settings of the same names.
 
     Raises:
         ConfigurationError: Fewer rows than one cluster needs.
     """
-    if len(features) < minimum_size:
-        raise ConfigurationError(
-            f"{len(features)} rows are left for training, fewer than the {minimum_size} that one cluster needs; add"
-            " rows, or --set clusters.minimum_size to a smaller size, which needs more noise",
-            field="data.csv",
-        )
+    config_checks.check_one_cluster(len(features), minimum_size)
     count = count_for(len(features), minimum_size, num_classes, kind=kind, target_epsilon=target_epsilon)
     fitted = clustering.clustered(features, count=count, minimum_size=minimum_size, seed=seed)
     sizes = sorted(np.bincount(fitted.clusters).tolist())

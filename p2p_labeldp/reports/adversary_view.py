@@ -39,25 +39,7 @@ from typing import Any
 
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import (
-    Accepted,
-    Answered,
-    Asked,
-    Committed,
-    Counted,
-    Ended,
-    Event,
-    Exchanged,
-    Held,
-    Joined,
-    Listed,
-    Name,
-    Opened,
-    Rejected,
-    Reported,
-    Signed,
-    Tallied,
-)
+from p2p_labeldp.events import Event, Name
 
 LEARNER: Name = "learner"
 PARTIES = "learner, mates:NAME,NAME, observer, or several of them with + between"
@@ -67,13 +49,7 @@ Line = dict[str, Any]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Adversary:
-    """An adversary: one party or a coalition.
-
-    Args:
-        learner: Whether it includes the learner.
-        mates: The members that it includes.
-        observer: Whether it sees the whole network.
-    """
+    """One party or a coalition: the learner, the members ``mates``, and an observer of the whole network."""
 
     learner: bool = False
     mates: frozenset[Name] = frozenset()
@@ -88,7 +64,7 @@ def parse_adversary(text: str) -> Adversary:
     Raises:
         ConfigurationError: The text has another form.
     """
-    learner, observer, mates = False, False, set[Name]()
+    learner, observer, members = False, False, set[Name]()
     for part in text.split("+"):
         kind, _, names = part.partition(":")
         if part == "learner":
@@ -97,10 +73,10 @@ def parse_adversary(text: str) -> Adversary:
             observer = True
         elif kind == "mates" and all(name.isascii() and name.isalnum() for name in names.split(",")):
             for name in names.split(","):
-                mates.add(int(name) if name.isdecimal() and len(name) < 2 * events.SHORT_ID else name.lower())
+                members.add(int(name) if name.isdecimal() and len(name) < 2 * events.SHORT_ID else name.lower())
         else:
             raise ConfigurationError(f"{text!r} given; it must be {PARTIES}", field="--as")
-    return Adversary(learner=learner, mates=frozenset(mates), observer=observer)
+    return Adversary(learner=learner, mates=frozenset(members), observer=observer)
 
 
 def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float, ...]]]:
@@ -114,10 +90,10 @@ def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float
     path = Path(directory)
     try:
         with (path / "facts.jsonl").open("rb") as lines:
-            facts: list[Event] = [events.decode(line) for line in lines]
+            recorded: list[Event] = [events.decode(line) for line in lines]
         with (path / "noisy.csv").open(newline="", encoding="utf-8") as file:
             rows = list(csv.reader(file))[1:]
-        accepted = sorted((event for event in facts if isinstance(event, Accepted)), key=lambda event: event.peer)
+        accepted = sorted((one for one in recorded if isinstance(one, events.Accepted)), key=lambda one: one.peer)
         same = [(str(event.cluster), str(event.label)) for event in accepted] == [(row[-2], row[-1]) for row in rows]
         features = {
             event.peer: tuple(float(value) for value in row[:-2]) for event, row in zip(accepted, rows, strict=same)
@@ -130,7 +106,7 @@ def read_run(directory: str | Path) -> tuple[list[Event], dict[Name, tuple[float
         raise ConfigurationError(f"{str(path)!r} is not a complete run: {exc}", field="RUN") from exc
     if not same:
         raise ConfigurationError(f"facts.jsonl and noisy.csv in {str(path)!r} belong to different runs", field="RUN")
-    return facts, features
+    return recorded, features
 
 
 @dataclass(slots=True)
@@ -141,35 +117,35 @@ class _Run:
     peers: set[Name] = field(default_factory=set)
     members: dict[int, dict[Name, None]] = field(default_factory=lambda: defaultdict(dict))
     cluster: dict[Name, int] = field(default_factory=dict)
-    mate: dict[Name, Asked] = field(default_factory=dict)
+    requests: dict[Name, events.Asked] = field(default_factory=dict)
     held: dict[Name, float] = field(default_factory=dict)
-    answers: list[Answered] = field(default_factory=list)
-    exchanges: list[Exchanged] = field(default_factory=list)
+    answers: list[events.Answered] = field(default_factory=list)
+    exchanges: list[events.Exchanged] = field(default_factory=list)
     masked: bool = False
 
-    def take(self, fact: Event) -> None:
-        match fact:
-            case Counted():
+    def take(self, event: Event) -> None:
+        match event:
+            case events.Counted():
                 self.masked = True
-            case Opened():
-                self.names[fact.id] = LEARNER
-            case Joined():
-                self.names[fact.id] = fact.peer
-                self.peers.add(fact.peer)
-            case Listed():
-                self.members[fact.cluster][fact.peer] = None  # a restarted learner can record it again
-            case Committed():
-                self.cluster[fact.peer] = fact.cluster
-            case Asked():
-                self.mate[fact.peer] = fact
-            case Held() | Accepted():  # the population engine has no Held events
-                self.held.setdefault(fact.peer, fact.at)
-            case Answered():
-                self.answers.append(fact)
-            case Exchanged():
-                self.exchanges.append(fact)
-            case Ended():
-                self.peers.add(fact.peer)
+            case events.Opened():
+                self.names[event.id] = LEARNER
+            case events.Joined():
+                self.names[event.id] = event.peer
+                self.peers.add(event.peer)
+            case events.Listed():
+                self.members[event.cluster][event.peer] = None  # a restarted learner can record it again
+            case events.Committed():
+                self.cluster[event.peer] = event.cluster
+            case events.Asked():
+                self.requests[event.peer] = event
+            case events.Held() | events.Accepted():  # the population engine has no Held events
+                self.held.setdefault(event.peer, event.at)
+            case events.Answered():
+                self.answers.append(event)
+            case events.Exchanged():
+                self.exchanges.append(event)
+            case events.Ended():
+                self.peers.add(event.peer)
 
     def name_of(self, short_id: str) -> Name:
         """Returns the name that the events use for this peer, or ``short_id`` itself if the peer did not join."""
@@ -177,12 +153,7 @@ class _Run:
 
 
 def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple[float, ...]]) -> list[Line]:
-    """Returns what an adversary saw of a run, as JSON objects in the order of time.
-
-    Args:
-        facts: Events of the run.
-        party: The adversary.
-        features: Features of each peer with an accepted report.
+    """Returns what an adversary saw of a run, as JSON objects in the order of time, from what ``read_run`` returns.
 
     Raises:
         ConfigurationError: The run has no events of a member, or no messages for an observer, or does not say who
@@ -200,11 +171,11 @@ def view(facts: Sequence[Event], party: Adversary, *, features: dict[Name, tuple
         raise ConfigurationError(f"the run has no peers {', '.join(unknown)}", field="--as")
     if party.observer and not run.exchanges:
         raise ConfigurationError("this run had no network; use the engine virtual or processes", field="--as")
-    if (party.mates or party.observer) and run.held and not run.mate and not run.masked:
+    if (party.mates or party.observer) and run.held and not run.requests and not run.masked:
         raise ConfigurationError(
             "a run without a seed does not save who requested a label from whom; use --as learner", field="--as"
         )
-    lines = [*_exchanges(run, party), *_rosters(facts, run, party), *_boxes(run, party)]
+    lines = [*_exchanges(run, party), *_rosters(facts, run, party), *_requests_and_answers(run, party)]
     lines += _observed(facts, run, party, features)
     return sorted(lines, key=lambda line: (line["at"], line["saw"]))
 
@@ -221,10 +192,10 @@ def _exchanges(run: _Run, party: Adversary) -> Iterator[Line]:
             yield {**line, **sizes}
 
 
-def _rosters(events: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
+def _rosters(recorded: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
     """Yields the rosters that the adversary saw: all if it includes the learner, otherwise those of its members."""
     seen = {run.cluster[member] for member in party.mates if member in run.cluster}
-    for event in {event.cluster: event for event in events if isinstance(event, Signed)}.values():
+    for event in {event.cluster: event for event in recorded if isinstance(event, events.Signed)}.values():
         if party.learner or event.cluster in seen:
             yield {
                 "saw": "roster",
@@ -238,14 +209,14 @@ def _rosters(events: Iterable[Event], run: _Run, party: Adversary) -> Iterator[L
             }
 
 
-def _boxes(run: _Run, party: Adversary) -> Iterator[Line]:
+def _requests_and_answers(run: _Run, party: Adversary) -> Iterator[Line]:
     """Yields each label request and answer once, even if both members belong to the adversary."""
     for member in sorted(party.mates, key=str):
-        if member in run.mate:
-            ask = run.mate[member]
-            yield {"saw": "ask", "at": ask.at, "asker": member, "mate": ask.mate}
-            if member in run.held and ask.mate not in party.mates:
-                yield {"saw": "box", "at": run.held[member], "asker": member, "origin": ask.mate}
+        if member in run.requests:
+            request = run.requests[member]
+            yield {"saw": "ask", "at": request.at, "asker": member, "mate": request.mate}
+            if member in run.held and request.mate not in party.mates:
+                yield {"saw": "box", "at": run.held[member], "asker": member, "origin": request.mate}
     for answer in run.answers:
         if answer.peer in party.mates:
             if answer.asker not in party.mates:
@@ -254,31 +225,31 @@ def _boxes(run: _Run, party: Adversary) -> Iterator[Line]:
 
 
 def _observed(
-    events: Iterable[Event], run: _Run, party: Adversary, features: dict[Name, tuple[float, ...]]
+    recorded: Iterable[Event], run: _Run, party: Adversary, features: dict[Name, tuple[float, ...]]
 ) -> Iterator[Line]:
-    origins = {box["asker"]: box["origin"] for box in _boxes(run, party) if box["saw"] == "box"}
-    for event in events:
+    origins = {line["asker"]: line["origin"] for line in _requests_and_answers(run, party) if line["saw"] == "box"}
+    for event in recorded:
         mine = event.peer in party.mates
         match event:
-            case Counted() if party.learner:
+            case events.Counted() if party.learner:
                 yield _line("sum", event, "cluster", "members", "counts")
-            case Accepted() if party.learner and run.masked:
+            case events.Accepted() if party.learner and run.masked:
                 yield _line("vector", event, "peer", "cluster", features=features[event.peer])
-            case Accepted() if party.learner:
+            case events.Accepted() if party.learner:
                 line = _line("report", event, "peer", "cluster", features=features[event.peer], label=event.label)
                 if event.peer in origins:
                     line["origin"] = origins[event.peer]
                 yield line
-            case Tallied() if mine:
+            case events.Tallied() if mine:
                 members = run.members[run.cluster[event.peer]]
                 ready, holding = (_named(bits, members) for bits in (event.ready, event.holding))
                 yield _line("tally", event, mate=event.peer, ready=ready, holding=holding)
-            case Reported() if mine:
+            case events.Reported() if mine:
                 yield _line("reported", event, "peer")
-            case Ended() if mine:
+            case events.Ended() if mine:
                 reason = None if event.reason is None else event.reason.value
                 yield _line("ended", event, "peer", outcome=event.outcome.value, reason=reason)
-            case Rejected() if mine or (party.learner and event.peer == LEARNER):
+            case events.Rejected() if mine or (party.learner and event.peer == LEARNER):
                 yield _line("refusal", event, "peer", "about")
 
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 import math
 
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.results.adversary_names import NAMES, name_of
+from p2p_labeldp.results.adversaries import NAMES, name_of
 from p2p_labeldp.results.result import ViewResult
 
 FALSE_ALARMS = 5
@@ -27,38 +27,20 @@ TEST = (
 )
 """Describes the test that ``promise`` refers to."""
 
-WHO = {
-    "learner": (
-        NAMES["learner"],
-        "It receives one changed label from each participant and does not know whose label it is.",
-    ),
-    "learner+1": (
-        NAMES["learner+1"],
-        "The member tells the learner what it sees, such as whose label it requested. It requests only one label.",
-    ),
-    "learner+site": (
-        NAMES["learner+site"],
-        "A site can request every changed label, and the office can invent sites.",
-    ),
-    "learner+relay": (
-        NAMES["learner+relay"],
-        "A relay cannot read messages. It sees which sites exchange them and when, which can show whose changed label"
-        " is in which report.",
-    ),
-    "learner+all": (
-        NAMES["learner+all"],
-        "All other participants help the learner, or one participant breaks the protocol and requests every label, or"
-        " an observer of the network helps the learner. Then only the random change of the person's own label helps.",
-    ),
-    "mates": (
-        NAMES["mates"],
-        "They forward encrypted labels that only the learner can read.",
-    ),
-    "curator": (
-        NAMES["curator"],
-        "One trusted party collects the true labels.",
-    ),
+_SEES = {
+    "learner": "It receives one changed label from each participant and does not know whose label it is.",
+    "learner+1": "The member tells the learner what it sees, such as whose label it requested. It requests only one"
+    " label.",
+    "learner+site": "A site can request every changed label, and the office can invent sites.",
+    "learner+relay": "A relay cannot read messages. It sees which sites exchange them and when, which can show whose"
+    " changed label is in which report.",
+    "learner+all": "All other participants help the learner, or one participant breaks the protocol and requests every"
+    " label, or an observer of the network helps the learner. Then only the random change of the person's own label"
+    " helps.",
+    "mates": "They forward encrypted labels that only the learner can read.",
+    "curator": "One trusted party collects the true labels.",
 }
+WHO = {view: (NAMES[view], sees) for view, sees in _SEES.items()}
 """Name of each adversary of resampling, and what it sees, by the name of its view. ``adversary`` adapts them."""
 CENTRAL_LEARNER = "It sees the randomly changed labels and the model."
 """Describes the learner's view for mechanisms in which participants exchange no labels."""
@@ -95,11 +77,7 @@ def promise(view: ViewResult) -> str:
 def guarantee(epsilon: float, delta: float, *, against: str, neighbours: str) -> str:
     """Describes an (epsilon, delta) guarantee in one sentence, with its limit on any test of a label.
 
-    Args:
-        epsilon: Its epsilon.
-        delta: Its delta.
-        against: The adversary.
-        neighbours: How two neighbouring tables differ.
+    ``against`` names the adversary, and ``neighbours`` says how two neighbouring tables differ.
     """
     if math.isinf(epsilon):
         return "none: anyone who sees the released data can learn labels"
@@ -117,7 +95,7 @@ def adversary(view: str, mechanism: str) -> tuple[str, str]:
     if mechanism.startswith("masked_"):
         return name, SUMMING_LEARNER.get(view, SUMMING_LEARNER["learner+1"])
     if mechanism == "resampling" or not view.startswith("learner"):
-        return name, WHO.get(view, WHO["learner+1"])[1]
+        return name, _SEES.get(view, _SEES["learner+1"])
     if mechanism == "permute":
         return name, _SHUFFLED_ALL if view == "learner+all" else SHUFFLED_LEARNER
     return name, CENTRAL_LEARNER

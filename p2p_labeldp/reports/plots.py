@@ -60,18 +60,12 @@ class Band:
 
 
 def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resampling, exact") -> Any:
-    """Draws epsilon by cluster size, and accuracy next to it if there is any.
+    """Returns a Matplotlib figure of epsilon by cluster size, with accuracy next to it if there is any.
 
     Exact epsilons are lines, measured ones points with error bars, and lower bounds triangles. A strip below enlarges
     the error bars. If the flip probability depends on the size, it gets a panel too.
 
-    Args:
-        bands: Values in the order of their cluster sizes. Infinite epsilons are left out.
-        title: What was measured, with delta and confidence.
-        stated: Name of the line of exact epsilons.
-
-    Returns:
-        A Matplotlib figure without a window.
+    ``bands`` are ordered by size; infinite epsilons are left out. ``stated`` names the line of exact epsilons.
     """
     import matplotlib
     from matplotlib.figure import Figure
@@ -79,9 +73,8 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
     modelled = [band for band in bands if band.accuracy is not None]
     finite = [band for band in bands if math.isfinite(band.exact)]
     estimated = [band for band in finite if band.estimate and band.exact > 0]
-    panels = (
-        ["epsilon"] + ["flip"] * (len({band.flip_probability for band in bands}) > 1) + ["accuracy"] * bool(modelled)
-    )
+    shown = {"epsilon": True, "flip": len({band.flip_probability for band in bands}) > 1, "accuracy": bool(modelled)}
+    panels = [name for name, wanted in shown.items() if wanted]
     mosaic: Any = [panels, ["ratio" if estimated else "epsilon", *panels[1:]]]
     with matplotlib.rc_context(_STYLE):
         figure = Figure(figsize=(2.4 + 2.8 * len(panels), 4.2), layout="constrained")
@@ -111,15 +104,9 @@ def bands_against_size(bands: Sequence[Band], *, title: str, stated: str = "resa
 
 
 def privacy_profiles(epsilons: Sequence[float], deltas: Mapping[str, Sequence[float]], *, axes: Any = None) -> Any:
-    """Plots delta against epsilon, with one line for each adversary.
+    """Plots delta against epsilon, and returns the axes. ``deltas`` has one value for each epsilon, by adversary.
 
-    Args:
-        epsilons: Values on the horizontal axis.
-        deltas: For each adversary, delta at each of ``epsilons``.
-        axes: Axes to draw on. Default: new ones of ``pyplot``, which a notebook shows.
-
-    Returns:
-        The axes.
+    The default axes are new ones of ``pyplot``, which a notebook shows.
     """
     if axes is None:
         from matplotlib import pyplot

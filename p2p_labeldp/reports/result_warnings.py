@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
 from dataclasses import dataclass
 
 from p2p_labeldp.reports.explanations import one_in
@@ -18,12 +17,7 @@ LARGE_EPSILON = 3.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Caution:
-    """A warning about a run's result.
-
-    Args:
-        code: Machine-readable identifier, such as ``large-epsilon``.
-        text: Message for the user.
-    """
+    """A warning about a run's result: a machine-readable code, such as ``large-epsilon``, and a text for the user."""
 
     code: str
     text: str
@@ -31,71 +25,61 @@ class Caution:
 
 def due(result: Result) -> list[Caution]:
     """Returns the warnings of a result, the most serious first."""
-    return list(_due(result))
-
-
-def _due(result: Result) -> Iterator[Caution]:
     views = {view.view: view for view in result.views}
     learner, everyone = views.get("learner"), views.get("learner+all")
+    texts: dict[str, str] = {}
     if result.claim:
-        yield Caution(code="claimed", text=f"The guarantee is {result.claim}. noisy.csv can have true labels.")
+        texts["claimed"] = f"The guarantee is {result.claim}. noisy.csv can have true labels."
     if result.study:
-        yield Caution(
-            code="study",
-            text=f"This run had a known seed ({result.seed}). Anyone who knows the seed can undo every random change,"
-            " so these labels have no privacy. The numbers below hold for the same run without a seed.",
+        texts["study"] = (
+            f"This run had a known seed ({result.seed}). Anyone who knows the seed can undo every random change,"
+            " so these labels have no privacy. The numbers below hold for the same run without a seed."
         )
     if learner is None:
-        yield Caution(code="no-guarantee", text="No cluster took part, so there is no guarantee.")
+        texts["no-guarantee"] = "No cluster took part, so there is no guarantee."
     elif math.isinf(learner.epsilon):
-        yield Caution(code="no-privacy", text="There is no guarantee against the learner: the labels were not changed.")
+        texts["no-privacy"] = "There is no guarantee against the learner: the labels were not changed."
     elif learner.epsilon > LARGE_EPSILON:
-        yield Caution(
-            code="large-epsilon",
-            text=f"Epsilon against the learner is {places_up(learner.epsilon)}, above {LARGE_EPSILON:g}. This is a weak"
-            " guarantee.",
+        texts["large-epsilon"] = (
+            f"Epsilon against the learner is {places_up(learner.epsilon)}, above {LARGE_EPSILON:g}. This is a weak"
+            " guarantee."
         )
     if learner is not None and result.peers and learner.delta >= 1 / result.peers:
-        yield Caution(
-            code="delta",
-            text=f"Delta is {digits_up(learner.delta)} ({one_in(learner.delta)}), which is not below 1 in"
+        texts["delta"] = (
+            f"Delta is {digits_up(learner.delta)} ({one_in(learner.delta)}), which is not below 1 in"
             f" {result.peers:,}, the number of participants. A delta of this size would also allow a mechanism that"
-            " publishes one person's label. This mechanism does not do that. Larger clusters make delta smaller.",
+            " publishes one person's label. This mechanism does not do that. Larger clusters make delta smaller."
         )
     small = [cluster for cluster in result.clusters if cluster.size < SMALL_CLUSTER and cluster.delta > 0]
     if any(cluster.flip_probability is not None for cluster in small):
         subject = "1 cluster has" if len(small) == 1 else f"{len(small):,} clusters have"
         least = min(cluster.size for cluster in small)
-        yield Caution(
-            code="small-clusters",
-            text=f"{subject} fewer than {SMALL_CLUSTER} members; the"
-            f" smallest has {least}. Small clusters protect less.",
+        texts["small-clusters"] = (
+            f"{subject} fewer than {SMALL_CLUSTER} members; the smallest has {least}. Small clusters protect less."
         )
     weaker = [view for view in result.views if _weaker(view, learner)]
     if weaker and "mates" not in views:  # masked sums, in which members forward no labels
-        yield Caution(
-            code="coalitions",
-            text="The noise allows for the number of malicious participants that the table states. With more of them,"
-            " or if anyone may join, only its last line holds. One malicious participant can falsify the sums.",
+        texts["coalitions"] = (
+            "The noise allows for the number of malicious participants that the table states. With more of them,"
+            " or if anyone may join, only its last line holds. One malicious participant can falsify the sums."
         )
     elif weaker:
-        yield Caution(
-            code="coalitions",
-            text="The guarantee against the learner alone does not hold if other participants or an observer of the"
-            " network help the learner. For these cases, see the other lines.",
+        texts["coalitions"] = (
+            "The guarantee against the learner alone does not hold if other participants or an observer of the"
+            " network help the learner. For these cases, see the other lines."
         )
     if everyone is not None and LARGE_EPSILON < everyone.epsilon < math.inf:
-        yield Caution(
-            code="large-local",
-            text=f"Against the learner with everyone else, epsilon is {places_up(everyone.epsilon)}, above"
-            f" {LARGE_EPSILON:g}. In this case little protection is left.",
+        texts["large-local"] = (
+            f"Against the learner with everyone else, epsilon is {places_up(everyone.epsilon)}, above"
+            f" {LARGE_EPSILON:g}. In this case little protection is left."
         )
     if "curator" in views:
-        yield Caution(code="curator", text="One trusted party sees all true labels.")
+        texts["curator"] = "One trusted party sees all true labels."
     if not result.complete:
-        yield Caution(code="incomplete", text="The round was stopped early, so some reports are missing.")
+        texts["incomplete"] = "The round was stopped early, so some reports are missing."
     if result.unverified:
-        yield Caution(code="unverified", text="The data differ from the published data set of this name.")
+        texts["unverified"] = "The data differ from the published data set of this name."
+    return [Caution(code=code, text=text) for code, text in texts.items()]
 
 
 def _weaker(view: ViewResult, learner: ViewResult | None) -> bool:

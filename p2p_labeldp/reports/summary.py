@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.results.ordered_views import ordered
+from p2p_labeldp.results.adversaries import ordered
 from p2p_labeldp.results.result import Result, ViewResult
 
 _METHODS = {
@@ -29,13 +29,9 @@ _MOST_LISTED = 15  # lost clusters in a line
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Protection:
-    """The guarantee against one adversary, as it is shown.
+    """The guarantee against one adversary, as it is shown: its name, what it sees, and the plain name of the method.
 
-    Args:
-        adversary: Name of the adversary.
-        sees: What the adversary sees, in sentences.
-        guarantee: Epsilon and delta, made comparable with those of weaker adversaries.
-        method: Plain name of the calculation.
+    Epsilon and delta are made comparable with those of weaker adversaries.
     """
 
     adversary: str
@@ -88,9 +84,7 @@ def risk_lines(result: Result) -> list[tuple[str, str]]:
     lines = [("AUC", str(risk.auc))]
     if risk.observed_to_expected is not None:
         lines.append(("observed / expected", str(risk.observed_to_expected)))
-        lines.append(
-            ("calibration slope", "the held-out rows do not show it" if risk.slope is None else str(risk.slope))
-        )
+        lines.append(("calibration slope", str(risk.slope or "the held-out rows do not show it")))
     else:
         lines.append(("calibration", "none: with this mechanism, scores are no risks"))
     flagged = f"{case.found} of {case.rows} {case.label!r}, {other.rows - other.found} of {other.rows} {other.label!r}"
@@ -130,9 +124,9 @@ def conditions(result: Result) -> list[str]:
         f"labels spent without a report: {sum(found.spent_without_report.values()):,}" + (why and f" ({why})"),
     ]
     if lost := found.lost_clusters:
-        listed = ", ".join(map(str, lost[:_MOST_LISTED])) + f" and {len(lost) - _MOST_LISTED:,} more" * (
-            len(lost) > _MOST_LISTED
-        )
+        listed = ", ".join(map(str, lost[:_MOST_LISTED]))
+        if len(lost) > _MOST_LISTED:
+            listed += f" and {len(lost) - _MOST_LISTED:,} more"
         would = "would probably" if found.message_loss or found.delay else "would"  # other messages would be lost
         remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} {would} have saved them"
         if found.tolerated_loss_needed is None:
@@ -143,4 +137,4 @@ def conditions(result: Result) -> list[str]:
 
 
 def _at_delta(view: ViewResult) -> str:
-    return f"{places_up(view.epsilon)} at delta {digits_up(view.delta) if view.delta else 0}"
+    return f"{places_up(view.epsilon)} at delta {digits_up(view.delta)}"

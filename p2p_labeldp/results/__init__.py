@@ -4,11 +4,9 @@
 - ``json_text``: JSON in which an infinite epsilon is the text "inf"
 - ``round_guarantees``: guarantee of each cluster, and against each adversary
 - ``central_mechanisms``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
-- ``site_views``: guarantees of a study among sites
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
 - ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes
-- ``ordered_views``: guarantees against stronger and stronger adversaries, in comparable numbers
-- ``adversary_names``: how these adversaries are called in print
+- ``adversaries``: their names and order, also in a study among sites
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals
 - ``saved_model``: the fitted model of a user's table, and scores of new rows
 - ``spreadsheet_text``: escapes text that a spreadsheet would run as a formula

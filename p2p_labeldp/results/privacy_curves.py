@@ -10,10 +10,10 @@ from functools import lru_cache
 from p2p_labeldp.accounting import cluster as resampling
 from p2p_labeldp.accounting import multiclass, planning, shuffle
 from p2p_labeldp.accounting.multiclass import Classes
+from p2p_labeldp.results.adversaries import SITE
 from p2p_labeldp.results.result import ClusterResult
 from p2p_labeldp.results.round_guarantees import shuffled_epsilon
 from p2p_labeldp.results.saved_run import RESAMPLING, SavedRun
-from p2p_labeldp.results.site_views import SITE
 
 POINTS = 25
 ROSTER_SIZE = 100

@@ -51,17 +51,29 @@ def of_clusters(
 
     ``late_members=False`` gives the values of version 0.1.0, which can be too small.
     """
-    known = list(rosters)
-    target = config.mechanism.target_epsilon
-    if config.exchange.kind != PERMUTE and target is not None and len(known) > 1:
+    known, target, permuted = list(rosters), config.mechanism.target_epsilon, config.exchange.kind == PERMUTE
+    within_target: dict[RosterPlan, float] = {}
+    if not permuted and target is not None and len(known) > 1:  # one batch is faster than a check of each roster
         plans = list({_plan(roster, num_classes) for roster in known})
         fits = planning.rosters_fit(plans, target, [plan.delta for plan in plans], late_members=late_members)
-        planned = {plan for plan, holds in zip(plans, fits, strict=True) if holds}
-    else:
-        planned = set()
+        within_target = {plan: target for plan, holds in zip(plans, fits, strict=True) if holds}
+
+    def epsilon(roster: CollectedRoster) -> float:
+        size, f = roster.size, roster.flip_probability
+        if permuted:
+            return shuffled_epsilon(size, f, roster.delta, num_classes)
+        if within_target and (plan := _plan(roster, num_classes)) in within_target:
+            return within_target[plan]
+        return _resampled((size, roster.holding_minimum, f), roster.delta, target, num_classes, late_members)
+
     return [
-        _of_cluster(
-            roster, config, num_classes, late_members, fits=bool(planned) and _plan(roster, num_classes) in planned
+        ClusterResult(
+            id=roster.cluster,
+            size=roster.size,
+            flip_probability=roster.flip_probability,
+            epsilon=epsilon(roster),
+            delta=roster.delta,
+            local_epsilon=randomized_response.local_epsilon(roster.flip_probability, num_classes),
         )
         for roster in known
     ]
@@ -75,16 +87,10 @@ def of_views(
     *,
     late_members: bool = True,
 ) -> list[ViewResult]:
-    """Returns the guarantee of the worst cluster against each adversary.
+    """Returns the guarantee of the worst cluster against each adversary; nothing without rosters.
 
     Adversaries are the learner alone, the learner with one member or with everyone, and members without the learner.
-
-    Args:
-        rosters: Rosters of the round. Without rosters the result is empty.
-        clusters: Their guarantees, in the same order.
-        config: Configuration of the run.
-        num_classes: Number of classes.
-        late_members: See ``of_clusters``.
+    ``clusters`` is what ``of_clusters`` returns for the other arguments.
     """
     with_one: dict[RosterPlan, Guarantee] = {}
     if config.exchange.kind != PERMUTE and num_classes == 2:
@@ -92,7 +98,13 @@ def of_views(
         with_one = _with_one_member(tuple(alone.items()), late_members)
     by_view: dict[str, list[Guarantee]] = {}
     for roster, cluster in zip(rosters, clusters, strict=True):
-        for guarantee in _views(roster, cluster, config.exchange.kind, num_classes, with_one, late_members):
+        if config.exchange.kind == PERMUTE:
+            guarantees = _permuted_views(roster.size, roster.flip_probability, num_classes)
+        elif (plan := _plan(roster, num_classes)) in with_one:
+            guarantees = _all_views(plan, cluster.epsilon, with_one[plan])
+        else:
+            guarantees = _roster_views(plan, cluster.epsilon, late_members)
+        for guarantee in guarantees:
             by_view.setdefault(guarantee.view, []).append(guarantee)
     return [_worst(guarantees) for guarantees in by_view.values()]
 
@@ -149,14 +161,11 @@ def _plan(roster: CollectedRoster, num_classes: int) -> RosterPlan:
 
 @lru_cache(maxsize=4)
 def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], late_members: bool) -> dict[RosterPlan, Guarantee]:
-    """Returns guarantees against the learner with one member, for the rosters of a table with many clusters.
+    """Returns guarantees against the learner with one member, for the rosters of a table with ``MANY`` clusters.
 
-    Only the largest epsilon of all clusters is reported. So the epsilon computed for one roster is reused for every
-    roster for which it is a valid bound. The largest epsilon is exact.
-
-    Args:
-        rosters: Each roster with its epsilon against the learner alone. With fewer than ``MANY``, the result is empty.
-        late_members: See ``of_clusters``.
+    Each roster comes with its epsilon against the learner alone. Only the largest epsilon of all clusters is reported.
+    So the epsilon computed for one roster is reused for every roster for which it is a valid bound. The largest
+    epsilon is exact.
     """
     found: dict[RosterPlan, Guarantee] = {}
     epsilons = dict(rosters)
@@ -196,27 +205,6 @@ def _delta_with_one(plan: RosterPlan) -> float:
     return min((1 - plan.flip_probability) / plan.size + plan.delta, math.nextafter(1.0, 0.0))
 
 
-def _of_cluster(
-    roster: CollectedRoster, config: Config, num_classes: int, late_members: bool, *, fits: bool
-) -> ClusterResult:
-    f, target = roster.flip_probability, config.mechanism.target_epsilon
-    if config.exchange.kind == PERMUTE:
-        epsilon = shuffled_epsilon(roster.size, f, roster.delta, num_classes)
-    elif fits:
-        assert target is not None
-        epsilon = target
-    else:
-        epsilon = _resampled((roster.size, roster.holding_minimum, f), roster.delta, target, num_classes, late_members)
-    return ClusterResult(
-        id=roster.cluster,
-        size=roster.size,
-        flip_probability=f,
-        epsilon=epsilon,
-        delta=roster.delta,
-        local_epsilon=randomized_response.local_epsilon(f, num_classes),
-    )
-
-
 @lru_cache(maxsize=1024)
 def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_classes: int) -> float:
     """Returns epsilon against the learner alone if a trusted shuffler permutes the cluster's flipped labels."""
@@ -243,22 +231,6 @@ def _resampled(
     return planning.roster_epsilon(*roster, delta, num_classes=num_classes, late_members=late_members)
 
 
-def _views(
-    roster: CollectedRoster,
-    guaranteed: ClusterResult,
-    exchange: str,
-    num_classes: int,
-    with_one: dict[RosterPlan, Guarantee],
-    late_members: bool,
-) -> list[Guarantee]:
-    if exchange == PERMUTE:
-        return _permuted_views(roster.size, roster.flip_probability, num_classes)
-    plan = _plan(roster, num_classes)
-    if plan in with_one:
-        return _all_views(plan, guaranteed.epsilon, with_one[plan])
-    return _roster_views(plan, guaranteed.epsilon, late_members)
-
-
 @lru_cache(maxsize=1024)
 def _permuted_views(size: int, flip_probability: float, num_classes: int) -> list[Guarantee]:
     return views(cluster_size=size, flip_probability=flip_probability, exchange=PERMUTE, num_classes=num_classes)
@@ -270,26 +242,26 @@ def _roster_views(plan: RosterPlan, epsilon: float, late_members: bool) -> list[
     known = None if epsilon in (0.0, math.inf) else epsilon  # already calculated for the cluster
     if plan.size <= SEARCHED_SIZE:
         return roster_views(plan=plan, target_epsilon=known, late_members=late_members)
-    local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
-    return _all_views(plan, epsilon, _tried_with_one_member(plan, epsilon, local, late_members))
+    return _all_views(plan, epsilon, _tried_with_one_member(plan, epsilon, late_members))
 
 
 def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Guarantee]:
     local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
     alone = Guarantee(view="learner", epsilon=epsilon, delta=plan.delta, method=roster_method(plan))
     everyone = Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD)
-    mates = Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD)
-    return [alone, with_one, everyone, mates]
+    members = Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD)
+    return [alone, with_one, everyone, members]
 
 
-def _tried_with_one_member(plan: RosterPlan, alone: float, local: float, late_members: bool) -> Guarantee:
+def _tried_with_one_member(plan: RosterPlan, alone: float, late_members: bool) -> Guarantee:
     """Returns a quick bound on epsilon against the learner with one colluding member.
 
     Tries the multiples ``TRIED`` of ``alone``, the epsilon against the learner alone. Returns the first that is a valid
     bound, or otherwise the local epsilon.
     """
+    local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
     if plan.size <= TRIED_SIZE and math.isfinite(local):
-        delta = (1 - plan.flip_probability) / plan.size + plan.delta
+        delta = _delta_with_one(plan)
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)
         for epsilon in (factor * alone for factor in TRIED):
             if epsilon < local and planning.roster_fits(

@@ -21,6 +21,7 @@ from typing import Any
 import msgspec
 import numpy as np
 import numpy.typing as npt
+from scipy.special import softmax
 
 from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.errors import ConfigurationError
@@ -43,10 +44,8 @@ Floats = npt.NDArray[np.float64]
 class SavedModel:
     """A fitted model, and how the columns of its table were read.
 
-    Args:
-        reading: How new rows are read.
-        arrays: ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
-            reported; and the fitted parameters. A risk model has ``risk_*``, and can have ``term_*``.
+    ``arrays`` has the ``kind`` of the model; ``mean`` and ``scale`` of each feature; ``present``, the classes that were
+    reported; and the fitted parameters. A risk model has ``risk_*``, and can have ``term_*``.
     """
 
     reading: TableReading
@@ -73,13 +72,10 @@ class SavedModel:
         return scores.argmax(axis=1) if calibration is None else calibration.predicted(scores)
 
     def scores(self, features: Floats) -> Floats:
-        """Returns the score of each class, shape (m, K). Rows sum to 1.
+        """Returns the score of each class, shape (m, K), for rows as ``TableReading.apply`` gives them. Rows sum to 1.
 
         With a ``calibration``, a score estimates the probability of the true class. Otherwise it does not, because the
         model was fitted to noisy labels.
-
-        Args:
-            features: Rows to score, shape (m, d), as ``TableReading.apply`` gives them.
         """
         scores = np.zeros((len(features), len(self.reading.classes)))
         arrays, calibration, kind = self.arrays, self.calibration, str(self.arrays["kind"])
@@ -99,10 +95,7 @@ class SavedModel:
 def files(model: Any, noisy: NoisyReports, reading: TableReading) -> dict[str, str | bytes]:
     """Returns the content of ``columns.json`` and ``model.npz``, by file name.
 
-    Args:
-        model: A pipeline that ``erm`` or ``risk_model`` fitted.
-        noisy: The reports that it was fitted to.
-        reading: How the table was read.
+    ``model`` is a pipeline that ``erm`` or ``risk_model`` fitted to ``noisy``.
     """
     scaler, fitted = (step for _, step in model.steps)
     arrays = {"version": VERSION, "present": fitted.classes_, **_parameters(fitted, noisy, scaler)}
@@ -191,7 +184,7 @@ def _parameters(fitted: Any, noisy: NoisyReports, scaler: Any) -> dict[str, Any]
 
 
 def _linear(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
-    return _softmax(rows @ arrays["weights"].T + arrays["intercept"])
+    return np.asarray(softmax(rows @ arrays["weights"].T + arrays["intercept"], axis=1))
 
 
 def _gaussian(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
@@ -199,7 +192,7 @@ def _gaussian(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
         np.log(prior) - (np.log(2 * np.pi * variance) + (rows - mean) ** 2 / variance).sum(axis=1) / 2
         for prior, mean, variance in zip(arrays["priors"], arrays["means"], arrays["variances"], strict=True)
     ]
-    return _softmax(np.stack(logs, axis=1))
+    return np.asarray(softmax(np.stack(logs, axis=1), axis=1))
 
 
 def _neighbours(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
@@ -228,11 +221,6 @@ def _forest(rows: Floats, arrays: Mapping[str, Array]) -> Floats:
             node = np.where(inner, np.where(below, left[node], right[node]), node)
         total += shares[node]
     return total / len(arrays["nodes"])
-
-
-def _softmax(logits: Floats) -> Floats:
-    powers = np.exp(logits - logits.max(axis=1, keepdims=True))
-    return np.asarray(powers / powers.sum(axis=1, keepdims=True))
 
 
 _KINDS = {"linear": _linear, "gaussian": _gaussian, "neighbours": _neighbours, "forest": _forest}

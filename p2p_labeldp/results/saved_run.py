@@ -49,14 +49,7 @@ class Happened:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SavedRun:
-    """A saved run.
-
-    Args:
-        name: Name of its directory.
-        result: Its result.
-        config: Its configuration, by section.
-        happened: Totals of its events.
-    """
+    """A saved run: the name of its directory, its result, its configuration by section, and totals of its events."""
 
     name: str
     result: Result

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from p2p_labeldp import config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Event
+from p2p_labeldp.experiment.deployed_result import learn_from_sites
 from p2p_labeldp.experiment.run_experiment import Run
-from p2p_labeldp.experiment.site_reports import learn_from_sites
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.protocol.round_outcome import Collected
 from p2p_labeldp.sites import guarantee, table

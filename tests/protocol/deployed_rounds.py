@@ -13,7 +13,7 @@ from p2p_labeldp.data.user_tables import TableReading
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.engines.virtual import VirtualNetwork
 from p2p_labeldp.events import Accepted, Ended, Listed
-from p2p_labeldp.experiment.site_reports import learn_from_sites
+from p2p_labeldp.experiment.deployed_result import learn_from_sites
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.store import Store

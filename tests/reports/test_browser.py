@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.cli import main
-from p2p_labeldp.reports.html.style import STYLE
+from p2p_labeldp.reports.html.markup import STYLE
 
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 pytestmark = [pytest.mark.processes, pytest.mark.skipif(BROWSER is None, reason="no Chromium")]

@@ -17,28 +17,8 @@ from typing import Any
 
 import msgspec
 
-from p2p_labeldp.events import (
-    Accepted,
-    Asked,
-    Committed,
-    Ended,
-    Event,
-    Exchanged,
-    Gathered,
-    Held,
-    Joined,
-    Listed,
-    Listening,
-    Met,
-    Name,
-    Opened,
-    Outcome,
-    Ready,
-    Rejected,
-    Reported,
-    Signed,
-    Traffic,
-)
+from p2p_labeldp import events
+from p2p_labeldp.events import Event, Name, Outcome
 from p2p_labeldp.protocol.messages import Digest, Push
 
 LEARNER = "learner"
@@ -50,21 +30,21 @@ MOST_DRAWN = 2000
 """Maximum number of peers in the graph. A browser draws this many in a fraction of a second."""
 
 STEPS: dict[type[Event], str] = {
-    Listening: "started",
-    Joined: "joined",
-    Listed: "listed",
-    Committed: "committed",
-    Asked: "asked",
-    Held: "holding",
-    Ready: "ready",
-    Reported: "reported",
-    Accepted: "accepted",
+    events.Listening: "started",
+    events.Joined: "joined",
+    events.Listed: "listed",
+    events.Committed: "committed",
+    events.Asked: "asked",
+    events.Held: "holding",
+    events.Ready: "ready",
+    events.Reported: "reported",
+    events.Accepted: "accepted",
 }
 """Steps of a peer, in the order of a round."""
 _BIT = {kind: 1 << number for number, kind in enumerate(STEPS)}
-_BEGINNINGS: dict[type[Event], int] = {Asked: 1, Ready: 2, Reported: 3}
+_BEGINNINGS: dict[type[Event], int] = {events.Asked: 1, events.Ready: 2, events.Reported: 3}
 """Events that show that a phase has begun, by its number in ``TIMED``."""
-_BY_CLUSTER = (Joined, Committed, Asked, Held, Reported, Accepted)
+_BY_CLUSTER = (events.Joined, events.Committed, events.Asked, events.Held, events.Reported, events.Accepted)
 
 
 class Kind(StrEnum):
@@ -95,12 +75,7 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Board:
-    """Named values (cells) that the dashboard shows for one round. Every ``now`` is seconds on one monotonic clock.
-
-    Args:
-        title: Title of the round.
-        kind: Kind of the round, which decides what may be shown.
-    """
+    """Named values (cells) that the dashboard shows for one round. Every ``now`` is seconds on one monotonic clock."""
 
     def __init__(self, *, title: str, kind: Kind) -> None:
         self.version = 0
@@ -128,13 +103,10 @@ class Board:
     # -- input -----------------------------------------------------------------------------------------------------
 
     def playing(self, *, peers: int, clusters: int, ends: tuple[float, ...], simulated: bool = False) -> None:
-        """Sets the parameters of a round that starts now.
+        """Sets the parameters of a round that starts now. ``peers`` is 0 if their number is not known yet.
 
-        Args:
-            peers: Number of peers; 0 if it is not known yet.
-            clusters: Number of clusters.
-            ends: Ends of the timed phases, in seconds after the round opens.
-            simulated: Whether the round's clock is simulated. Only its events then tell the time.
+        ``ends`` are those of the timed phases, in seconds after the round opens. If the round's clock is ``simulated``,
+        only its events tell the time.
         """
         self._simulated = 0.0 if simulated else None
         graph = self._kind is Kind.STUDY and 0 < peers <= MOST_DRAWN
@@ -143,39 +115,39 @@ class Board:
 
     def hear(self, fact: Event, now: float) -> None:
         """Updates the displayed values with an event of the round."""
-        if isinstance(fact, Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
+        if isinstance(fact, events.Opened) or (fact.peer == LEARNER and fact.at > 0 and self._opening is None):
             self._opening = now - fact.at
         if self._simulated is not None:
             self._simulated = max(self._simulated, fact.at)
         self._begun = max(self._begun, _BEGINNINGS.get(type(fact), 0))
         match fact:
-            case Opened():
+            case events.Opened():
                 if fact.deadlines:
                     self._plan(fact.deadlines)
-            case Met():
+            case events.Met():
                 self._known += fact.records - self._met.get(fact.peer, 1)
                 self._met[fact.peer] = fact.records
                 self._converge(fact.at)
-            case Gathered():
+            case events.Gathered():
                 self._records.setdefault(fact.cluster, []).append(fact.records)
                 self._count_records(fact.cluster)
-            case Signed():
+            case events.Signed():
                 row = self._cluster(fact.cluster)
                 row.update(size=fact.size, delta=fact.delta, needed=fact.holding_minimum)
                 if fact.delta:  # members of a masked sum flip no label
                     row["flip"] = fact.flip_probability
                 self._count_records(fact.cluster)
-            case Ended():
+            case events.Ended():
                 self._end(fact)
-            case Exchanged():
+            case events.Exchanged():
                 self._bump("traffic", requests=1, bytes=fact.sent + fact.received)
                 if fact.about in GOSSIP:
                     self._mark(fact.at, "gossip", fact.sent + fact.received)
-            case Rejected():
+            case events.Rejected():
                 self._bump("traffic", refused=1)
-            case Traffic():
+            case events.Traffic():
                 self._bump("traffic", messages=fact.messages, sent=fact.bytes)
-            case _ if type(fact) in STEPS and (self._kind is Kind.STUDY or not isinstance(fact, Asked)):
+            case _ if type(fact) in STEPS and (self._kind is Kind.STUDY or not isinstance(fact, events.Asked)):
                 self._step(fact)
 
     def know(self, records: int) -> None:
@@ -275,21 +247,21 @@ class Board:
         self._done[event.peer] = done | bit
         step = STEPS[type(event)]
         self._bump("steps", **{step: 1})
-        if isinstance(event, Joined | Listed | Committed | Accepted):
+        if isinstance(event, events.Joined | events.Listed | events.Committed | events.Accepted):
             self._cluster_of[event.peer] = event.cluster
         if isinstance(event, _BY_CLUSTER) and event.peer in self._cluster_of:
             row = self._cluster(self._cluster_of[event.peer])
             row[step] = row.get(step, 0) + 1
-        if isinstance(event, Joined):
+        if isinstance(event, events.Joined):
             self._known += 1  # its own record
             self._pairs += 2 * row[step] - 1
             self._converge(event.at)
-        if isinstance(event, Held | Accepted):
-            self._mark(event.at, "answers" if isinstance(event, Held) else "reports", 1)
+        if isinstance(event, events.Held | events.Accepted):
+            self._mark(event.at, "answers" if isinstance(event, events.Held) else "reports", 1)
         if self._cells["round"]["graph"] and isinstance(event.peer, int):
-            self._draw(event.peer, step, mate=event.mate if isinstance(event, Asked) else None)
+            self._draw(event.peer, step, selected=event.mate if isinstance(event, events.Asked) else None)
 
-    def _end(self, event: Ended) -> None:
+    def _end(self, event: events.Ended) -> None:
         if event.peer in self._ended:
             return
         self._ended.add(event.peer)
@@ -299,14 +271,14 @@ class Board:
         if self._cells["round"]["graph"] and isinstance(event.peer, int) and event.outcome is not Outcome.REPORTED:
             self._draw(event.peer, event.outcome.value)
 
-    def _draw(self, peer: int, step: str, *, mate: Name | None = None) -> None:
+    def _draw(self, peer: int, step: str, *, selected: Name | None = None) -> None:
         """Updates a peer's node in the graph: its cluster, last step, whom it asked, and whether it has an answer."""
         node = self._cell(f"peer/{peer}", lambda: [None, "", None, False])
         node[0] = self._cluster_of.get(peer)
         if step not in ("listed", "accepted") or node[1] in ("reported", ""):  # not replaced by the learner's steps
             node[1] = step
-        if mate is not None:
-            node[2] = mate
+        if selected is not None:
+            node[2] = selected
         node[3] = node[3] or step == "holding"
 
     # -- gossip and time -------------------------------------------------------------------------------------------

@@ -38,6 +38,5 @@ def closing_of(result: Result) -> dict[str, Any]:
 
 def _row(protection: summary.Protection) -> tuple[str, str, str]:
     view = protection.guarantee
-    delta = "0" if view.delta == 0 else digits_up(view.delta)
     epsilon = "no limit" if math.isinf(view.epsilon) else places_up(view.epsilon)
-    return protection.adversary, epsilon, delta
+    return protection.adversary, epsilon, digits_up(view.delta)

@@ -17,12 +17,7 @@ SCRIPTS = ("drawing", "panels", "graph", "page")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Page:
-    """The dashboard's HTML document, ready to be served.
-
-    Args:
-        body: The document, in UTF-8.
-        policy: Its Content-Security-Policy.
-    """
+    """The dashboard's HTML document in UTF-8, and its Content-Security-Policy."""
 
     body: bytes
     policy: str

@@ -63,13 +63,7 @@ _HEADERS = {
 
 
 class _Server(web.Server):
-    """Web server that limits its connections, by closing the oldest ones that are not streaming events.
-
-    Args:
-        answer: Handler of requests.
-        viewers: Connection of each viewer.
-        options: Options of ``web.Server``.
-    """
+    """Web server that limits its connections, by closing the oldest ones that are not those of ``viewers``."""
 
     def __init__(
         self,
@@ -89,12 +83,7 @@ class _Server(web.Server):
 
 
 class Dashboard:
-    """The dashboard of one round, created by :func:`serving`. The engine reports its progress to this object.
-
-    Args:
-        board: The values to show.
-        host: Address or host name to listen on.
-    """
+    """The dashboard of one round, created by :func:`serving`. The engine reports its progress to this object."""
 
     def __init__(self, board: Board, *, host: str) -> None:
         self._board = board
@@ -275,13 +264,9 @@ class Dashboard:
 def serving(
     place: tuple[str, int] | None, *, title: str, kind: Kind, say: Callable[[str], None]
 ) -> Iterator[Dashboard]:
-    """Serves a dashboard while a command runs.
+    """Serves a dashboard while a command runs. ``say`` receives the line with its address.
 
-    Args:
-        place: Host and port. By default loopback with ``PORT``, or a free port if that is in use.
-        title: Title of the round.
-        kind: Kind of the round, which decides what may be shown.
-        say: Receives the line with the dashboard's address.
+    The default ``place`` is loopback with ``PORT``, or with a free port if that is in use.
 
     Raises:
         ConfigurationError: The server cannot listen on the address.

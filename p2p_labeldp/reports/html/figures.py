@@ -41,14 +41,13 @@ def timeline(phases: Sequence[Phase], *, key: str, simulated: bool) -> str:
 def sizes(ascending: Sequence[int], *, key: str) -> str:
     """Draws the sizes of the clusters."""
     count, middle = len(ascending), ascending[len(ascending) // 2]
-    drawn = [ascending[number * count // MOST_COLUMNS] for number in range(MOST_COLUMNS)]
+    bars = min(count, MOST_COLUMNS)
+    drawn = [ascending[number * count // bars] for number in range(bars)]
     clusters = "cluster" if count == 1 else "clusters"
     description = f"{count:,} {clusters}. The smallest has {ascending[0]:,} members, the median one {middle:,}, and the"
     description += f" largest {ascending[-1]:,}."
     return markup.figure(
-        svg_charts.columns(
-            ascending if count <= MOST_COLUMNS else drawn, x_label="clusters, smallest first", y_label="members"
-        ),
+        svg_charts.columns(drawn, x_label="clusters, smallest first", y_label="members"),
         key=f"{key}-sizes",
         title="Sizes of the clusters",
         said=description,
@@ -132,27 +131,21 @@ def measured(bands: Sequence[Band], *, key: str) -> str:
 
 def accuracy(lines: Sequence[Row], *, intervals: bool, key: str) -> str:
     """Draws the accuracy of a run's model and of its baselines."""
-    description = "; ".join(f"{line.name} {line.text}" for line in lines)
     bars = f" Lines are {CONFIDENCE:.0%} binomial confidence intervals." if intervals else ""
-    return markup.figure(
-        svg_charts.rows(lines, most=1.0, dots=True, label=CORRECT),
-        key=f"{key}-accuracy",
-        title="Accuracy on held-out rows",
-        said=description,
-        caption=f"Accuracy: {description}.{bars}",
-    )
+    return _dots(lines, key=f"{key}-accuracy", title="Accuracy on held-out rows", caption="Accuracy: {}." + bars)
 
 
 def accuracies(lines: Sequence[Row]) -> str:
     """Draws the accuracies of several runs' models."""
+    caption = "Accuracy of the models trained on reports: {}."
+    return _dots(lines, key="compared", title="Accuracy of the runs", caption=caption)
+
+
+def _dots(lines: Sequence[Row], *, key: str, title: str, caption: str) -> str:
+    """Draws accuracies. Their names and values replace ``{}`` in the caption."""
     description = "; ".join(f"{line.name} {line.text}" for line in lines)
-    return markup.figure(
-        svg_charts.rows(lines, most=1.0, dots=True, label=CORRECT),
-        key="compared",
-        title="Accuracy of the runs",
-        said=description,
-        caption=f"Accuracy of the models trained on reports: {description}.",
-    )
+    drawn = svg_charts.rows(lines, most=1.0, dots=True, label=CORRECT)
+    return markup.figure(drawn, key=key, title=title, said=description, caption=caption.format(description))
 
 
 def calibration(risk: RiskFigures, *, key: str) -> str:

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Sequence
+from importlib import resources
 
 import jinja2
 
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.reports.html import svg_charts
-from p2p_labeldp.reports.html.style import STYLE
 from p2p_labeldp.reports.html.svg_charts import Drawing
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
+STYLE = resources.files(__package__).joinpath("templates", "page.css").read_text("utf-8")
 HYPHEN = "\N{NON-BREAKING HYPHEN}"
 """A hyphen at which no line ends."""
 
@@ -50,15 +51,7 @@ def _part(macro: str, *arguments: object) -> str:
 
 
 def figure(drawn: Drawing, *, key: str, title: str, said: str, caption: str | None = None) -> str:
-    """Returns a figure with its caption.
-
-    Args:
-        drawn: The chart.
-        key: Id of the figure, unique on its page.
-        title: Title for screen readers.
-        said: Description for screen readers.
-        caption: Text below the figure; by default the description.
-    """
+    """Returns a figure with its caption, by default the description ``said``; see ``svg_charts.framed``."""
     svg = svg_charts.framed(drawn, key=key, title=title, description=said)
     return _part("figure", svg, said if caption is None else caption)
 

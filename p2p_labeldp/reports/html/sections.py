@@ -47,11 +47,8 @@ NOT_PROTECTED = (
 def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> str:
     """Returns the HTML that describes one run: its answer, then warnings, guarantees, accuracy, clusters and settings.
 
-    Args:
-        run: The run.
-        key: Prefix of the ids of its figures.
-        bands: Epsilons that the command ``measure`` saved, one entry per cluster size; may be empty.
-        headed: Whether the run's name is the heading.
+    ``key`` is the prefix of the ids of its figures, and ``bands`` are the epsilons that ``measure`` saved. With
+    ``headed``, the run's name is the heading.
     """
     guaranteed = not run.result.claim and any(math.isfinite(cluster.epsilon) for cluster in run.result.clusters)
     return markup.filled(

@@ -58,26 +58,14 @@ class Row:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Drawing:
-    """The content of a chart, without the enclosing ``svg`` element.
-
-    Args:
-        parts: SVG elements.
-        height: Height of the canvas.
-    """
+    """The SVG elements of a chart, without the enclosing ``svg`` element, and the height of its canvas."""
 
     parts: Sequence[str]
     height: float
 
 
 def framed(drawn: Drawing, *, key: str, title: str, description: str) -> str:
-    """Returns the ``svg`` element of a chart.
-
-    Args:
-        drawn: The chart.
-        key: Id of the element, unique on its page.
-        title: Title for screen readers.
-        description: Description for screen readers.
-    """
+    """Returns the ``svg`` element of a chart, with the id ``key``. Title and description are for screen readers."""
     head = f'<title id="{key}-title">{escape(title)}</title><desc id="{key}-desc">{escape(description)}</desc>'
     about = f'role="img" aria-labelledby="{key}-title {key}-desc"'
     return f'<svg id="{key}" {about} viewBox="0 0 {WIDTH} {drawn.height}">{head}{"".join(drawn.parts)}</svg>'
@@ -86,15 +74,7 @@ def framed(drawn: Drawing, *, key: str, title: str, description: str) -> str:
 def curves(
     series: Sequence[Series], *, x_label: str, y_label: str, x_log: bool = False, y_log: bool = False
 ) -> Drawing:
-    """Draws a line or scatter chart with axes and a legend.
-
-    Args:
-        series: The curves and sets of points to draw.
-        x_label: Quantity and unit of x.
-        y_label: Quantity and unit of y.
-        x_log: Whether the x axis is logarithmic.
-        y_log: Whether the y axis is logarithmic.
-    """
+    """Draws a line or scatter chart with a legend. Each axis is linear or logarithmic; its label names the unit."""
 
     def seen(x: float, y: float) -> bool:
         return math.isfinite(x) and math.isfinite(y) and (x > 0 or not x_log) and (y > 0 or not y_log)
@@ -124,14 +104,7 @@ def curves(
 
 
 def rows(lines: Sequence[Row], *, most: float, dots: bool = False, label: str = "") -> Drawing:
-    """Draws horizontal bars, or dots with intervals, each with its name and number.
-
-    Args:
-        lines: The rows, from the top.
-        most: End of the axis.
-        dots: Whether to draw dots instead of bars.
-        label: Label of the axis.
-    """
+    """Draws horizontal bars, or ``dots`` with intervals, each with its name and number. The axis ends at ``most``."""
     left, right = 190, 130
     height = _ROW * len(lines) + 44
     axis = _Axis(0.0, most, left, WIDTH - right, False)

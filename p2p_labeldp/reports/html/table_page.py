@@ -16,14 +16,7 @@ MOST = 500  # columns that are shown
 
 
 def render(file: str, found: Look, next_step: str, next_command: str) -> str:
-    """Returns the HTML page that shows how a table is read.
-
-    Args:
-        file: Name of the table's file.
-        found: The table's columns, remarks and open questions.
-        next_step: What to do next.
-        next_command: The command for it; empty if there is none.
-    """
+    """Returns the HTML page that shows how the table in ``file`` is read. ``next_command`` can be empty."""
     public = [finding for finding in found.findings if not finding.reads_labels]
     return markup.filled(
         "look.html",

@@ -14,28 +14,28 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from p2p_labeldp.reports.explanations import adversary
 from p2p_labeldp.reports.measurements import audit_lines
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.summary import plain_method
+from p2p_labeldp.results.adversaries import name_of
 
 
 def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> list[RenderableType]:
     """Returns the output of ``account resampling``. ``mechanism`` is ``permute`` with a trusted shuffler."""
     alone = _against("learner", mechanism)
     rows = {
-        "epsilon": f"{places_up(record['epsilon'])} at delta {small(record['delta'])}, {alone}",
+        "epsilon": f"{places_up(record['epsilon'])} at delta {digits_up(record['delta'])}, {alone}",
         "local": f"{places_up(record['local_epsilon'])} at delta 0, {_against('learner+all', mechanism)}",
     }
     if record["worst_ones"] is not None:
         rows["worst data"] = f"{record['worst_ones']} ones among the others, direction {record['direction']}"
     profile = columns("epsilon", f"delta {alone}")
     for point in record["profile"]:
-        profile.add_row(f"{point['epsilon']:g}", small(point["delta"]))
+        profile.add_row(f"{point['epsilon']:g}", digits_up(point["delta"]))
     views = columns("against", "epsilon", "at delta", "method", left=("against", "method"))
     for view in record["views"]:
-        name = adversary(view["view"], mechanism)[0]
-        views.add_row(name, places_up(view["epsilon"]), small(view["delta"]), plain_method(view["method"]))
+        name = name_of(view["view"], mechanism)
+        views.add_row(name, places_up(view["epsilon"]), digits_up(view["delta"]), plain_method(view["method"]))
     parts: list[RenderableType] = [paired(rows)]
     if record["profile"]:
         parts += [Text(), profile]
@@ -49,12 +49,12 @@ def planned(record: Mapping[str, Any], *, delta: float, colluders: int = 0) -> l
     """Returns the output of ``plan``, for a flip probability or a cluster size. Epsilon allows for ``colluders``."""
     rows = {name.replace("_", " "): _plain(value) for name, value in record.items()}
     against = _against(f"learner+{colluders}" if colluders else "learner", "resampling")
-    rows["epsilon"] = f"{places_up(record['epsilon'])} at delta {small(delta)}, {against}"
+    rows["epsilon"] = f"{places_up(record['epsilon'])} at delta {digits_up(delta)}, {against}"
     return [paired(rows)]
 
 
 def _against(view: str, mechanism: str) -> str:
-    return f"against the {adversary(view, mechanism)[0]}"
+    return f"against the {name_of(view, mechanism)}"
 
 
 def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: float) -> list[RenderableType]:

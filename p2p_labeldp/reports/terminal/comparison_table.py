@@ -9,8 +9,8 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from p2p_labeldp.mechanisms.kinds import OWN
-from p2p_labeldp.reports.rounding import places_up
-from p2p_labeldp.reports.terminal.answers import aligned, small
+from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.terminal.answers import aligned
 
 CENTRAL = "inf: a trusted party sees the true labels"
 _BY_AUC = "compare by the AUC: a model that flags rows of a rare class pays for them with accuracy"
@@ -19,9 +19,7 @@ _BY_AUC = "compare by the AUC: a model that flags rows of a rare class pays for 
 def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
     """Formats a comparison for the terminal: each mechanism's accuracy and epsilon, then its guarantee in words.
 
-    Args:
-        record: The comparison, as ``comparing.plain`` returns it.
-        title: Name of the data set or table.
+    ``record`` is what ``comparing.plain`` returns, and ``title`` names the data set or table.
     """
     least, most = record["cluster_sizes"]
     about = (
@@ -30,24 +28,16 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         f" model: {record['model'].replace('_', ' ')}"
     )
     rows = [{**row, "name": row["name"] + " (claimed)" * (row["key"] == OWN)} for row in record["rows"]]
-    numbers: list[tuple[str, ...]] = [
-        ("mechanism", "accuracy", f"{record['confidence']:.0%} interval", "epsilon", "at delta", "local epsilon")
-    ]
-    numbers += [
-        (
-            row["name"],
-            f"{row['accuracy']:.3f}",
-            f"{row['low']:.3f} to {row['high']:.3f}",
-            places_up(row["epsilon"]),
-            small(row["delta"]),
-            places_up(row["local_epsilon"]),
-        )
-        for row in rows
-    ]
     ranked = rows[0].get("auc") is not None
-    if ranked:
-        aucs = ["AUC", *(f"{row['auc']:.3f}" for row in rows)]
-        numbers = [(name, auc, *more) for (name, *more), auc in zip(numbers, aucs, strict=True)]
+    columns = {
+        "mechanism": [row["name"] for row in rows],
+        **({"AUC": [f"{row['auc']:.3f}" for row in rows]} if ranked else {}),
+        "accuracy": [f"{row['accuracy']:.3f}" for row in rows],
+        f"{record['confidence']:.0%} interval": [f"{row['low']:.3f} to {row['high']:.3f}" for row in rows],
+        "epsilon": [places_up(row["epsilon"]) for row in rows],
+        "at delta": [digits_up(row["delta"]) for row in rows],
+        "local epsilon": [places_up(row["local_epsilon"]) for row in rows],
+    }
     trusts = [("mechanism", "who sees true labels", "what it releases")]
     trusts += [(row["name"], row["trusted"], row["releases"]) for row in rows]
     sentences = [f"{row['name']}: {row['guarantee']}" for row in rows]
@@ -56,7 +46,7 @@ def compared(record: Mapping[str, Any], *, title: str) -> list[RenderableType]:
         Text(about, style="bold"),
         Text(record["warning"], style="bold red"),
         Text(),
-        _aligned(numbers, left=1),
+        _aligned([list(columns), *zip(*columns.values(), strict=True)], left=1),
         Text(f"{CENTRAL}\n{_BY_AUC}" if ranked else CENTRAL),
         Text(),
         _aligned(trusts, left=3),

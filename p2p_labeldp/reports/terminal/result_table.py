@@ -9,9 +9,9 @@ from typing import IO
 from rich.console import Console, Group, RenderableType
 from rich.text import Text
 
-from p2p_labeldp.reports import explanations, summary
-from p2p_labeldp.reports.rounding import places_up
-from p2p_labeldp.reports.terminal.answers import aligned, small
+from p2p_labeldp.reports import summary
+from p2p_labeldp.reports.rounding import digits_up, places_up
+from p2p_labeldp.reports.terminal.answers import aligned
 from p2p_labeldp.results.result import ClusterResult, Result
 from p2p_labeldp.results.verdict import Verdict
 
@@ -20,8 +20,6 @@ UNVERIFIED = "unverified: the data set differs from the published one"
 SCOPE = "protects labels, not features"
 MOST_CLUSTERS = 9  # that are listed; more would push the verdict off the screen
 HELD_OUT = "accuracy is measured on held-out rows, whose labels are not protected"
-VIEWS = {view: name for view, (name, _) in explanations.WHO.items()}
-"""Name of each adversary of resampling."""
 
 
 def show(result: Result, *, title: str, file: IO[str]) -> None:
@@ -31,7 +29,8 @@ def show(result: Result, *, title: str, file: IO[str]) -> None:
 
 def render(result: Result, *, title: str) -> RenderableType:
     """Formats a run's result for the terminal: the verdict, accuracy, guarantees, clusters, and the round's size."""
-    blocks = (_risks(result), _accuracy(result), _guarantees(result), _clusters(result.clusters), _round(result, title))
+    risks = aligned(summary.risk_lines(result), "<<")
+    blocks = (risks, _accuracy(result), _guarantees(result), _clusters(result.clusters), _round(result, title))
     return Group(*_verdict(result), *(Text("\n".join(["", *lines])) for lines in blocks if lines))
 
 
@@ -47,11 +46,6 @@ def _verdict(result: Result) -> list[Text]:
         *(Text(doubt, style="bold red") for doubt, applies in doubts.items() if applies),
         *map(Text, summary.privacy(result)),
     ]
-
-
-def _risks(result: Result) -> list[str]:
-    lines = summary.risk_lines(result)
-    return aligned(lines, "<<") if lines else []
 
 
 def _accuracy(result: Result) -> list[str]:
@@ -82,7 +76,7 @@ def _guarantees(result: Result) -> list[str]:
         return []
     rows = [["who learns what", "epsilon", "at delta", "method"]]
     for one in summary.protections(result):
-        rows.append([one.adversary, places_up(one.guarantee.epsilon), small(one.guarantee.delta), one.method])
+        rows.append([one.adversary, places_up(one.guarantee.epsilon), digits_up(one.guarantee.delta), one.method])
     seed = " without a seed" if result.study else ""
     worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
     return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><")]
@@ -102,7 +96,7 @@ def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:
     rows = [["cluster", "members", "flip probability", "epsilon", "at delta", "local epsilon"]]
     for one in listed:
         flip = "-" if one.flip_probability is None else f"{one.flip_probability:.5g}"
-        bounds = places_up(one.epsilon), small(one.delta), places_up(one.local_epsilon)
+        bounds = places_up(one.epsilon), digits_up(one.delta), places_up(one.local_epsilon)
         rows.append([str(one.id), str(one.size), flip, *bounds])
     return [*aligned(rows, ">>>>>>"), *notes]
 

@@ -121,13 +121,7 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stated:
-    """Content of ``guarantee.json``, with a signature that is not yet verified.
-
-    Args:
-        statement: The statement.
-        public: The signer's public key; None if unsigned.
-        signature: The signature; None if unsigned.
-    """
+    """Content of ``guarantee.json``. Its signature is not yet verified; key and signature are None if unsigned."""
 
     statement: Statement
     public: bytes | None

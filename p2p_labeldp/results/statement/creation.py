@@ -34,12 +34,7 @@ EARLIER_UNSIGNED = {
 class StatementInputs:
     """Data that is needed, besides a run's result, to write its ``guarantee.json``.
 
-    Args:
-        engine: How the round was run.
-        num_classes: Number of classes.
-        rosters: The learner's rosters; empty for central mechanisms.
-        evidence: What the learner signed; None if it has no key.
-        keys: The learner's keys, if it has any.
+    Central mechanisms have no ``rosters``. Only a learner with secret ``keys`` has ``evidence``: what it signed.
     """
 
     engine: Engine
@@ -60,15 +55,8 @@ def files(
 ) -> dict[str, str]:
     """Returns the texts of ``guarantee.json`` and, if there is evidence, of ``evidence.json``, by file name.
 
-    A run of a user's mechanism has neither.
-
-    Args:
-        facts: SHA-256 of the saved events, in hex.
-        result: Result of the run.
-        config: Configuration of the run.
-        noisy: The reports.
-        basis: Everything else that the statement needs.
-        model: Content of the files of the saved model, by name.
+    A run of a user's mechanism has neither. ``model`` has the content of the files of the saved model, by name. The
+    other arguments are those of :func:`state`.
     """
     if result.claim:  # nobody could verify it
         return {}
@@ -82,7 +70,7 @@ def files(
 
 
 def state(facts: str, *, result: Result, config: Config, noisy: NoisyReports, basis: StatementInputs) -> Statement:
-    """Returns the unsigned statement of a run's guarantee. The arguments are those of :func:`files`."""
+    """Returns the unsigned statement of a run's guarantee. ``facts`` is the SHA-256 of the saved events, in hex."""
     evidence, keys = basis.evidence, basis.keys
     digests = {} if evidence is None else {cluster: _digest(envelope) for cluster, envelope in evidence.rosters}
     minima = {roster.cluster: roster.holding_minimum for roster in basis.rosters}
@@ -108,13 +96,8 @@ def state(facts: str, *, result: Result, config: Config, noisy: NoisyReports, ba
         reports=len(noisy.labels),
         clusters=[
             StatedCluster(
-                id=cluster.id,
-                size=cluster.size,
-                flip_probability=cluster.flip_probability,
+                **msgspec.structs.asdict(cluster),
                 holding_minimum=minima.get(cluster.id),
-                delta=cluster.delta,
-                epsilon=cluster.epsilon,
-                local_epsilon=cluster.local_epsilon,
                 reports=counts[cluster.id],
                 roster=digests.get(cluster.id),
             )

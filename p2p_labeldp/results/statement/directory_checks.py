@@ -30,14 +30,7 @@ _NAMED_FILES = 5  # other files that a line lists
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Kept:
-    """Content of the files of a run that its statement is compared with.
-
-    Args:
-        config: Content of ``config.json``.
-        result: Content of ``result.json``.
-        facts: Summary of ``facts.jsonl``.
-        reports: Cluster and label of each row in ``noisy.csv``.
-    """
+    """The files that a statement is compared with. ``reports`` has cluster and label of each row in ``noisy.csv``."""
 
     config: bytes
     result: Result
@@ -184,10 +177,8 @@ def _reports(statement: Statement, summary: Happened) -> Check:
     counted = Counter(statement.roster_of(cluster) for cluster, _ in summary.accepted.values())
     for cluster in statement.clusters:
         if counted[cluster.id] != cluster.reports or cluster.reports > cluster.size:
-            text = (
-                f"cluster {cluster.id} of {cluster.size}: {cluster.reports} stated, {counted[cluster.id]} in the events"
-            )
-            return failed(name, text)
+            which = f"cluster {cluster.id} of {cluster.size}"
+            return failed(name, f"{which}: {cluster.reports} stated, {counted[cluster.id]} in the events")
     if not statement.reports == len(summary.accepted) == sum(cluster.reports for cluster in statement.clusters):
         return failed(name, f"{statement.reports} stated, {len(summary.accepted)} in the events")
     listed = {peer: cluster for cluster, peers in summary.listed.items() for peer in peers}

@@ -8,21 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from p2p_labeldp import events
-from p2p_labeldp.events import (
-    Accepted,
-    Answered,
-    Asked,
-    Counted,
-    Ended,
-    Event,
-    Exchanged,
-    Joined,
-    Listed,
-    Name,
-    Opened,
-    Rejected,
-    Signed,
-)
+from p2p_labeldp.events import Event, Name
 from p2p_labeldp.protocol.messages import Ask
 
 
@@ -43,14 +29,14 @@ class Happened:
     """
 
     digest: str = ""
-    signed: dict[int, Signed] = field(default_factory=dict)
+    signed: dict[int, events.Signed] = field(default_factory=dict)
     listed: dict[int, list[Name]] = field(default_factory=dict)
     accepted: dict[Name, tuple[int, int]] = field(default_factory=dict)
     twice: list[str] = field(default_factory=list)
     outcomes: Counter[str] = field(default_factory=Counter)
     ids: dict[Name, str] = field(default_factory=dict)
     asks: int = 0
-    counted: list[Counted] = field(default_factory=list)
+    counted: list[events.Counted] = field(default_factory=list)
 
 
 def read(lines: Iterable[bytes]) -> Happened:
@@ -60,33 +46,33 @@ def read(lines: Iterable[bytes]) -> Happened:
         ConfigurationError: A line is not an event.
     """
     happened, digest, ended = Happened(), hashlib.sha256(), set[Name]()
-    learner, exchanges = set[str](), list[Exchanged]()
+    learner, exchanges = set[str](), list[events.Exchanged]()
     for line in lines:
         digest.update(line)
         event = events.decode(line)
         match event:
-            case Opened():
+            case events.Opened():
                 learner.add(event.id)
-            case Joined() if event.id:
+            case events.Joined() if event.id:
                 happened.ids[event.peer] = event.id
-            case Signed():
+            case events.Signed():
                 if event.cluster in happened.signed:
                     happened.twice.append(f"the roster of cluster {event.cluster}")
                 happened.signed[event.cluster] = event
-            case Listed():
+            case events.Listed():
                 happened.listed.setdefault(event.cluster, []).append(event.peer)
-            case Accepted():
+            case events.Accepted():
                 if event.peer in happened.accepted:
                     happened.twice.append(f"a report of peer {event.peer}")
                 happened.accepted[event.peer] = event.cluster, event.label
-            case Counted():
+            case events.Counted():
                 happened.counted.append(event)
-            case Ended():
+            case events.Ended():
                 if event.peer in ended:
                     happened.twice.append(f"the end of peer {event.peer}")
                 ended.add(event.peer)
                 happened.outcomes[event.outcome.value] += 1
-            case Exchanged():  # checked at the end, when the learner is known
+            case events.Exchanged():  # checked at the end, when the learner is known
                 exchanges.append(event)
             case _:
                 happened.asks += tells_who_asked_whom(event, learner)
@@ -98,16 +84,14 @@ def read(lines: Iterable[bytes]) -> Happened:
 def tells_who_asked_whom(fact: Event, learner: set[str]) -> bool:
     """Returns whether an event reveals whose label a report has. Runs without a seed must not save such events.
 
-    Args:
-        fact: The event.
-        learner: Short ids of the learner. Its own exchanges reveal nothing.
+    ``learner`` has the short ids of the learner, whose own exchanges reveal nothing.
     """
     match fact:
-        case Asked() | Answered():
+        case events.Asked() | events.Answered():
             return True
-        case Exchanged():  # a deployed learner records only its own
+        case events.Exchanged():  # a deployed learner records only its own
             return fact.peer != "learner" and fact.to not in learner
-        case Rejected():  # version 0.1.0 named the kind of call and its sender
+        case events.Rejected():  # version 0.1.0 named the kind of call and its sender
             return fact.about.startswith((events.CALL, f"{Ask.__name__} of "))
         case _:
             return False

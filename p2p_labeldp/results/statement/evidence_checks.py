@@ -24,7 +24,7 @@ from p2p_labeldp.protocol.manifest import OpenedManifest
 from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.round_outcome import Evidence
-from p2p_labeldp.results import site_views
+from p2p_labeldp.results import adversaries
 from p2p_labeldp.results.statement import untrusted_files
 from p2p_labeldp.results.statement.check_result import Check, failed, passed, unchecked
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
@@ -85,20 +85,18 @@ def checks(statement: Statement, evidence: Evidence | None, happened: Happened) 
     if statement.learner is None or evidence is None:
         yield failed("receipts", f"{NAME} and the learner's signature belong together, and one of them is missing")
         return
+    name = "manifest"  # of the check that is running
     try:
         opened = _open_manifest(statement, evidence.manifest)
-        yield passed("manifest", f"round {opened.round_id.hex()[:16]}, signed by the learner, with the stated settings")
+        yield passed(name, f"round {opened.round_id.hex()[:16]}, signed by the learner, with the stated settings")
+        name = "rosters"
         found = _open_rosters(statement, evidence, opened)
         _check_names(found, happened, named=statement.engine is Engine.DEPLOYMENT)
-        yield passed("rosters", f"{len(found)}, signed by the learner, with the stated sizes, flips and members")
+        yield passed(name, f"{len(found)}, signed by the learner, with the stated sizes, flips and members")
+        name = "receipts"
+        yield passed(name, _check_receipts(statement, evidence, found, happened))
     except (Refused, ProtocolError) as exc:
-        name = "rosters" if isinstance(exc, Refused) and exc.args[1:] == ("rosters",) else "manifest"
-        yield failed(name, str(exc.args[0]) if isinstance(exc, Refused) else cause(exc))
-        return
-    try:
-        yield passed("receipts", _check_receipts(statement, evidence, found, happened))
-    except (Refused, ProtocolError) as exc:
-        yield failed("receipts", cause(exc))
+        yield failed(name, cause(exc))
 
 
 def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
@@ -109,7 +107,7 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
         raise Refused(f"signed by {signer.hex()[: events.SHORT_ID]}, not by the stated learner")
     opened = manifests.open_manifest(envelope, keys=READER, learner=signer)
     parameters, mechanism = opened.manifest, statement.mechanism
-    signed, among_sites = parameters.target_epsilon, any(view.view == site_views.SITE for view in statement.views)
+    signed, among_sites = parameters.target_epsilon, any(view.view == adversaries.SITE for view in statement.views)
     if among_sites and signed is not None and signed < (mechanism.target_epsilon or 0):
         # The study of an earlier invitation states a corrected target. That claims less than the manifest does.
         mechanism = msgspec.structs.replace(mechanism, target_epsilon=signed)
@@ -135,32 +133,32 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
 def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManifest) -> dict[int, OpenedRoster]:
     envelopes = dict(evidence.rosters)
     if len(envelopes) != len(evidence.rosters) or set(envelopes) != {cluster.id for cluster in statement.clusters}:
-        raise Refused("the signed rosters and the statement list different clusters", "rosters")
+        raise Refused("the signed rosters and the statement list different clusters")
     found = {}
     for cluster in statement.clusters:
         try:
             roster = rosters.open_roster(envelopes[cluster.id], keys=READER, opened=opened, cluster=cluster.id)
         except ProtocolError as exc:
-            raise Refused(f"cluster {cluster.id}: {cause(exc)}", "rosters") from exc
+            raise Refused(f"cluster {cluster.id}: {cause(exc)}") from exc
         parameters = roster.roster
         signed = len(roster.members), parameters.flip_probability, parameters.delta, parameters.holding_minimum
         stated = cluster.size, statement.signed_flip(cluster), cluster.delta, cluster.holding_minimum
         if signed != stated or roster.digest.hex() != cluster.roster:
-            raise Refused(f"cluster {cluster.id}: the signed roster is not the stated one", "rosters")
+            raise Refused(f"cluster {cluster.id}: the signed roster is not the stated one")
         found[cluster.id] = roster
     return found
 
 
 def _check_names(found: dict[int, OpenedRoster], happened: Happened, *, named: bool) -> None:
     """Compares the members in the events with the rosters. Both lists have the same order."""
+
+    def fits(name: Name, member: bytes) -> bool:
+        return str(name) == member.hex() if named else member.hex().startswith(happened.ids.get(name, ""))
+
     for cluster, roster in found.items():
         names = happened.listed.get(cluster, [])
-        if len(names) != len(roster.members):
-            raise Refused(f"cluster {cluster}: the members in the events differ from the signed roster", "rosters")
-        for name, member in zip(names, roster.members, strict=True):
-            known = str(name) if named else happened.ids.get(name, "")
-            if not member.hex().startswith(known) or (named and known != member.hex()):
-                raise Refused(f"cluster {cluster}: the members in the events differ from the signed roster", "rosters")
+        if len(names) != len(roster.members) or not all(map(fits, names, roster.members)):
+            raise Refused(f"cluster {cluster}: the members in the events differ from the signed roster")
 
 
 def _check_receipts(
@@ -198,11 +196,7 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     """Compares a peer's receipt, and the flip probability in its ledger, with the statement.
 
     The line gives the guarantee of all releases of the label that the ledger has, not only that of this round.
-
-    Args:
-        statement: The statement.
-        own: The receipt.
-        alone: Whether the signed rosters are unavailable, so that the size of the peer's cluster cannot be checked.
+    ``alone`` says that the signed rosters are unavailable, so that the size of the peer's cluster cannot be checked.
     """
     name = "own receipt"
     try:

@@ -22,9 +22,8 @@ from p2p_labeldp.errors import ConfigurationError, LabelDPError
 from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees, site_views
-from p2p_labeldp.results.adversary_names import name_of
-from p2p_labeldp.results.ordered_views import ordered
+from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
+from p2p_labeldp.results.adversaries import RELAY, SITE, among_sites, name_of, ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
@@ -44,7 +43,7 @@ def checks(statement: Statement) -> Iterator[Check]:
     except ConfigurationError as exc:
         yield failed("terms", str(exc))
         return
-    yield passed("terms", _terms(statement))
+    yield passed("terms", _parameters(statement))
     resampled = statement.mechanism.kind == central_mechanisms.RESAMPLING
     if resampled:
         yield _deltas(statement)
@@ -63,7 +62,7 @@ def checks(statement: Statement) -> Iterator[Check]:
     yield _views(statement, views, corrected[1])
 
 
-def _terms(statement: Statement) -> str:
+def _parameters(statement: Statement) -> str:
     mechanism, version = statement.mechanism, statement.versions.get("p2p_labeldp", "unknown")
     asked = "no target"
     if mechanism.flip_probability is not None:
@@ -98,13 +97,14 @@ def _deltas(statement: Statement) -> Check:
     return passed("deltas", f"1/s^2 in {number_of(len(statement.clusters), 'cluster')}")
 
 
+def _holding_minimum(size: int, config: Config) -> int:
+    return size if config.exchange.kind == PERMUTE else planning.holding_minimum(size, config.mechanism.tolerated_loss)
+
+
 def _holding_minima(statement: Statement, config: Config) -> Check:
     loss = config.mechanism.tolerated_loss
     for cluster in statement.clusters:
-        needed = cluster.size
-        if config.exchange.kind != PERMUTE:
-            needed = planning.holding_minimum(cluster.size, loss)
-        if cluster.holding_minimum != needed:
+        if cluster.holding_minimum != (needed := _holding_minimum(cluster.size, config)):
             stated = f"cluster {cluster.id}: {cluster.holding_minimum} stated, {needed} of {cluster.size} needed"
             return failed("holding minima", stated)
     return passed("holding minima", f"as calculated from the sizes and a tolerated loss of {loss:g}")
@@ -139,16 +139,10 @@ def _calculated(
 
 def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
     """Rebuilds a cluster's roster. Delta and the minimum number of answers are recalculated from the cluster size."""
-    permuted = config.exchange.kind == PERMUTE
     if cluster.flip_probability is None:
         raise ConfigurationError("missing; each cluster of a resampling round must state one", field="flip_probability")
-    return CollectedRoster(
-        cluster.id,
-        cluster.size,
-        cluster.flip_probability,
-        planning.roster_delta(cluster.size),
-        cluster.size if permuted else planning.holding_minimum(cluster.size, config.mechanism.tolerated_loss),
-    )
+    delta, holding = planning.roster_delta(cluster.size), _holding_minimum(cluster.size, config)
+    return CollectedRoster(cluster.id, cluster.size, cluster.flip_probability, delta, holding)
 
 
 def _epsilons(
@@ -181,8 +175,8 @@ def _largest(clusters: list[ClusterResult]) -> float:
 
 def _views(statement: Statement, views: list[ViewResult], corrected: list[ViewResult]) -> Check:
     names = {view.view for view in statement.views}
-    if site_views.SITE in names:
-        views, corrected = (site_views.among_sites(one, relay=site_views.RELAY in names) for one in (views, corrected))
+    if SITE in names:
+        views, corrected = (among_sites(one, relay=RELAY in names) for one in (views, corrected))
     for stated, found in zip_longest(statement.views, views):
         if stated is None or found is None or stated.view != found.view:
             return failed("views", f"calculated for {', '.join(view.view for view in views)}, but others are stated")

@@ -23,12 +23,7 @@ from p2p_labeldp.results.statement.creation import EARLIER_UNSIGNED, UNSIGNED
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Verification:
-    """A run's stated guarantee, and the results of checking it.
-
-    Args:
-        statement: The statement.
-        checks: All checks, in order.
-    """
+    """A run's stated guarantee, and the results of all checks on it, in order."""
 
     statement: Statement
     checks: list[Check]
@@ -86,9 +81,9 @@ def _checks(
         if statement.model:
             yield unchecked("model", "its digest is stated; this needs the directory of the run")
     else:
-        kept = directory_checks.read(directory)
-        yield from directory_checks.checks(statement, kept)
-        yield from evidence_checks.checks(statement, evidence_checks.read(directory), kept.facts)
+        saved = directory_checks.read(directory)
+        yield from directory_checks.checks(statement, saved)
+        yield from evidence_checks.checks(statement, evidence_checks.read(directory), saved.facts)
         yield from directory_checks.further_files(statement, directory)
     if receipt is not None:
         yield evidence_checks.check_own(statement, receipt, alone=directory is None)

@@ -14,7 +14,7 @@ from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.reports import explanations, result_warnings
 from p2p_labeldp.reports.html import figures, page
-from p2p_labeldp.reports.html.style import STYLE
+from p2p_labeldp.reports.html.markup import STYLE
 from p2p_labeldp.reports.plots import Band
 from p2p_labeldp.results import masked_rounds
 from p2p_labeldp.results.result import Accuracy, ReportedLabel

@@ -11,7 +11,7 @@ from p2p_labeldp import config
 from p2p_labeldp.config import config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Listed
-from p2p_labeldp.experiment.run_experiment import Run, _Shareable, save_run, versions
+from p2p_labeldp.experiment.run_experiment import Run, _shareable, save_run, versions
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
 from p2p_labeldp.results import round_guarantees
@@ -48,7 +48,7 @@ def kept_of(scene, engine):
         counts = {"reported": len(found.reports), "unreachable": members - len(found.reports)}
         outcomes = {name: count for name, count in counts.items() if count}
     else:
-        facts = _Shareable(facts)
+        facts = list(_shareable(facts))
         outcomes = count_outcomes(facts, len(scene.study))
     noisy = NoisyReports(
         peers=[report.peer for report in found.reports],

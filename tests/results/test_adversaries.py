@@ -1,6 +1,6 @@
 """Readers compare adversaries row by row."""
 
-from p2p_labeldp.results.ordered_views import ordered
+from p2p_labeldp.results.adversaries import ordered
 from p2p_labeldp.results.result import ViewResult
 
 

@@ -1,0 +1,102 @@
+"""Trains on the reports that a deployed learner has collected, and states their guarantee."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+from p2p_labeldp.config import Config, config_hash
+from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.user_tables import TableReading
+from p2p_labeldp.events import Event, Outcome, Traffic
+from p2p_labeldp.experiment import run_round, training
+from p2p_labeldp.experiment.guarantees import guarantees_of
+from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.public_round import reading_of
+from p2p_labeldp.experiment.run_experiment import Run, versions
+from p2p_labeldp.protocol.round_outcome import Collected
+from p2p_labeldp.results import adversaries, round_guarantees
+from p2p_labeldp.results.result import Accuracy, Result
+from p2p_labeldp.results.statement import Engine, StatementInputs
+
+if TYPE_CHECKING:
+    from p2p_labeldp.network.http.client import TrafficCount
+
+
+def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event], keys: Keys, began: float) -> Run:
+    """Returns the run of a round that began at the monotonic time ``began``, with its model and guarantees."""
+    noisy = run_round.noisy_of(prepared, collected)
+    model, verdict = training.fit(prepared, noisy), None
+    if training.has_risks(prepared):
+        verdict = training.held_out_verdict(prepared, model, noisy, noisy.flips or {})
+    traffic = [event for event in events if isinstance(event, Traffic)]
+    result = _result(
+        prepared.config,
+        collected,
+        **guarantees_of(prepared, collected.rosters, collected.counted),
+        accuracy=training.accuracy_of(prepared, model),
+        seconds={"total": time.monotonic() - began},
+        messages=sum(event.messages for event in traffic),
+        bytes=sum(event.bytes for event in traffic),
+        complete=collected.complete,
+        unverified=not prepared.split.verified,
+        verdict=verdict,
+    )
+    return Run(
+        result=result,
+        facts=list(dict.fromkeys(events)),  # a restarted learner can publish the events of its rosters twice
+        noisy=noisy,
+        config=prepared.config,
+        basis=_basis(collected, keys, len(prepared.split.label_space)),
+        model=model,
+        reading=reading_of(prepared),
+        mechanism=prepared.mechanism,
+    )
+
+
+def learn_from_sites(
+    settings: Config,
+    reading: TableReading,
+    collected: Collected,
+    events: Sequence[Event],
+    *,
+    keys: Keys,
+    sent: TrafficCount,
+    relay: bool,
+    notes: list[str],
+) -> Run:
+    """Returns the run of a study's last round. It has no accuracy, because the learner has no true labels."""
+    noisy, classes = run_round.reports_of(collected, len(reading.features), reading.features), reading.label_space
+    clusters = round_guarantees.of_clusters(collected.rosters, settings, len(classes))
+    views = round_guarantees.of_views(collected.rosters, clusters, settings, len(classes))
+    result = _result(
+        settings,
+        collected,
+        clusters=clusters,
+        views=adversaries.among_sites(views, relay=relay),
+        accuracy=Accuracy(private=None, non_private=None, majority=None),
+        seconds={"total": max(event.at for event in events)},
+        messages=sent.messages_sent,
+        bytes=sent.bytes_sent,
+        notes=notes,
+    )
+    model = training.fit_reports(noisy, settings.learner.model, label_space=classes)
+    basis = _basis(collected, keys, len(classes))
+    return Run(result=result, facts=events, noisy=noisy, config=settings, basis=basis, model=model, reading=reading)
+
+
+def _result(config: Config, collected: Collected, **fields: Any) -> Result:
+    """Returns a result with these further fields. The learner knows who reported, but not why others did not."""
+    members, reports = sum(roster.size for roster in collected.rosters), len(collected.reports)
+    counts = {Outcome.REPORTED.value: reports, Outcome.UNREACHABLE.value: members - reports}
+    outcomes = {name: count for name, count in counts.items() if count}
+    return Result(
+        peers=members, outcomes=outcomes, config_hash=config_hash(config), seed=None, versions=versions(), **fields
+    )
+
+
+def _basis(collected: Collected, keys: Keys, classes: int) -> StatementInputs:
+    return StatementInputs(
+        engine=Engine.DEPLOYMENT, num_classes=classes, rosters=collected.rosters, evidence=collected.evidence, keys=keys
+    )
