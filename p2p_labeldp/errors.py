@@ -70,6 +70,16 @@ def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
         raise ConfigurationError(str(exc).removeprefix(f"{exc.field}: "), field=word) from exc
 
 
+@contextmanager
+def refusing_path(path: object, verb: str, *, field: str) -> Iterator[None]:
+    """Turns a failure to use a user's file or directory into the error "PATH can't be VERB: reason"."""
+    try:
+        yield
+    except (OSError, ValueError) as exc:  # ValueError: a null character in the path, for example
+        reason = exc.strerror if isinstance(exc, OSError) else exc
+        raise ConfigurationError(f"{str(path)!r} can't be {verb}: {reason}", field=field) from exc
+
+
 class PrivacyError(LabelDPError):
     """The operation was refused because it would break the privacy guarantee."""
 

@@ -126,7 +126,6 @@ def resampling(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account resampling``, which ``RESAMPLING_HELP`` describes."""
     options = {
         "cluster_size": cluster_size,
         "flip_probability": flip,
@@ -263,7 +262,6 @@ def privunit2(
     ] = "exact",
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account privunit2``, which ``PRIVUNIT2_HELP`` describes."""
     from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 
     with refusing():
@@ -277,7 +275,6 @@ def privunit2(
 
 @app.command("privunit-inf", help=PRIVUNIT_INF_HELP)
 def privunit_inf(dimension: Dimension, epsilon: Level, as_json: Json = False) -> None:
-    """Runs ``p2p-labeldp account privunit-inf``, which ``PRIVUNIT_INF_HELP`` describes."""
     from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
 
     with refusing():
@@ -294,7 +291,6 @@ def scalar(
     radius: Radius = None,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account scalar``, which ``SCALAR_HELP`` describes."""
     from p2p_labeldp.updates.mechanisms.scalar import ScalarDP
 
     with refusing():
@@ -304,7 +300,6 @@ def scalar(
 
 @app.command("scalar-rel", help=SCALAR_REL_HELP)
 def scalar_rel(epsilon: Level, max_radius: MaxRadius = 1.0, radius: Radius = None, as_json: Json = False) -> None:
-    """Runs ``p2p-labeldp account scalar-rel``, which ``SCALAR_REL_HELP`` describes."""
     from p2p_labeldp.updates.mechanisms.scalar import ScalarRelDP
 
     with refusing():

@@ -96,7 +96,6 @@ def uniform_rr(
     redraw: Redraw = None,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account uniform-rr``, which ``UNIFORM_RR_HELP`` describes."""
     from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 
     with refusing(redraw_probability="--redraw"):
@@ -121,7 +120,6 @@ def cluster_rr(
     redraw: Redraw = None,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account cluster-rr``, which ``CLUSTER_RR_HELP`` describes."""
     from p2p_labeldp.mechanisms.cluster_rr import NOISE_SHARE, ClusterRR
     from p2p_labeldp.mechanisms.discrete_laplace import scale_up
 
@@ -156,7 +154,6 @@ def masked_counts(
     colluding: Annotated[float, typer.Option(metavar="P", help="Share of members that may be malicious.")] = 0.05,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account masked-counts``, which ``MASKED_COUNTS_HELP`` describes."""
     from p2p_labeldp.accounting import masked_sums
     from p2p_labeldp.accounting.ranges import check_count
     from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
@@ -200,7 +197,6 @@ def masked_feature_sums(
     colluding: Annotated[float, typer.Option(metavar="P", help="Share of members that may be malicious.")] = 0.05,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account masked-feature-sums``, which ``FEATURE_SUMS_HELP`` describes."""
     from p2p_labeldp.accounting.ranges import check_count
     from p2p_labeldp.mechanisms.masked_counts import Group
     from p2p_labeldp.results import feature_sums
@@ -244,7 +240,6 @@ def dp_sgd(
     ] = 0,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account dp-sgd``, which ``DP_SGD_HELP`` describes."""
     from p2p_labeldp.accounting.ranges import check_count
 
     with refusing(

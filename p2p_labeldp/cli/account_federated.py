@@ -61,7 +61,6 @@ def command(
     alpha: Annotated[float, typer.Option(metavar="A", help="Distance of a guess that counts as a breach.")] = 1.0,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account federated``, which ``HELP`` describes."""
     with refusing(
         population="--population", sampling_rate="--sampling", sigma="--sigma", budget="--budget",
         projection="--projection", magnitude="--magnitude", epsilon_direction="--epsilon-direction",

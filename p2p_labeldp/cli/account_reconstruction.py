@@ -63,7 +63,6 @@ def command(
     seed: Annotated[int, typer.Option(metavar="N", help="Seed of the attack's random choices, 0 to 2^64 - 1.")] = 0,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp account reconstruction``, which ``HELP`` describes."""
     if (epsilon is None) == (success is None):
         raise ConfigurationError("give either --epsilon or --success")
     sphere = {"--dimension": dimension, "--alpha": alpha}

@@ -33,7 +33,6 @@ def command(
     ] = None,
     remove: Annotated[bool, typer.Option("--remove", help="Remove the site from later rounds.")] = False,
 ) -> None:
-    """Runs ``p2p-labeldp admit``, which ``HELP`` describes."""
     import asyncio
 
     from p2p_labeldp.sites import codes, invitation, office

@@ -78,7 +78,6 @@ def command(
         bool, typer.Option("--exit-status", help="Exit with status 1 if the verdict is fail.")
     ] = False,
 ) -> None:
-    """Runs ``p2p-labeldp audit``, which ``HELP`` describes."""
     if engine == "population" and peers is not None:
         raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
     clock, conditions = _settings(overrides or [])

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Annotated
 
 import typer
 
 from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, table_notes
 
 HELP = """Compare mechanisms on your table or a data set.
@@ -30,49 +32,28 @@ Examples:
 """
 
 
-def command(
-    configuration: data_source.Configuration = None,
-    csv: data_source.Csv = None,
-    label: data_source.Label = None,
-    classes: data_source.Classes = None,
-    leave_out: data_source.LeaveOut = None,
-    keep: data_source.Keep = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
-    clusters: data_source.Clusters = None,
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Options(data_source.TableOptions):
     epsilon: Annotated[
         float | None, typer.Option(metavar="E", help="Epsilon of every mechanism. Default: as configured, or 1.")
-    ] = None,
+    ] = None
+
+
+@grouped("table", _Options, after=data_source.AS_IN_RUN)
+def command(
+    configuration: data_source.Configuration = None,
     trials: Annotated[int, typer.Option(metavar="N", help="Runs of each mechanism, 2 to 1000.")] = 10,
     seed: data_source.Seed = None,
     overrides: data_source.Overrides = None,
     data_dir: data_source.DataDir = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the comparison as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
-    read: data_source.Read = None,
-    sheet: data_source.Sheet = None,
     mechanism: data_source.Mechanism = None,
     dask: answers.Dask = None,
+    *,
+    table: _Options,
 ) -> None:
-    """Runs ``p2p-labeldp compare``, which ``HELP`` describes."""
-    source = data_source.asked(
-        configuration,
-        csv=csv,
-        label=label,
-        classes=classes,
-        leave_out=leave_out,
-        keep=keep,
-        separator=separator,
-        decimal=decimal,
-        encoding=encoding,
-        clusters=clusters,
-        epsilon=epsilon,
-        seed=seed,
-        overrides=overrides,
-        read=read,
-        sheet=sheet,
-    )
+    source = table.subject(configuration, seed=seed, overrides=overrides)
 
     from p2p_labeldp.api import comparing, own_mechanism
     from p2p_labeldp.cli.output import progress

@@ -21,7 +21,6 @@ Example:
 
 
 def command() -> None:
-    """Runs ``p2p-labeldp configs``, which ``HELP`` describes."""
     from p2p_labeldp import config
 
     names = config.known()

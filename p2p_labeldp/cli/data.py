@@ -64,7 +64,6 @@ app = typer.Typer(name="data", help=HELP, rich_markup_mode=None, add_completion=
 
 @app.command("list", help=LIST_HELP)
 def list_sets(data_dir: Directory = None, as_json: Json = False) -> None:
-    """Runs ``p2p-labeldp data list``, which ``LIST_HELP`` describes."""
     from p2p_labeldp.data.datasets import local_files
     from p2p_labeldp.data.datasets.catalogue import UNTRIED
 
@@ -98,7 +97,6 @@ def fetch(
     ] = None,
     as_json: Json = False,
 ) -> None:
-    """Runs ``p2p-labeldp data fetch``, which ``FETCH_HELP`` describes."""
     from p2p_labeldp.data.datasets import download, local_files
 
     if source is not None and not (source.startswith(("http://", "https://")) and source.endswith("/")):
@@ -114,7 +112,6 @@ def fetch(
 
 @app.command("check", help=CHECK_HELP)
 def check(names: Names = None, data_dir: Directory = None, as_json: Json = False) -> None:
-    """Runs ``p2p-labeldp data check``, which ``CHECK_HELP`` describes."""
     from p2p_labeldp.data.datasets import local_files
 
     place, rows, problems = local_files.data_directory(data_dir), list[dict[str, Any]](), list[str]()

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
+from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
 from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.cli.options.data_source import Overrides
+from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
+from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import next_commands, table_notes
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -21,8 +22,6 @@ if TYPE_CHECKING:
     from p2p_labeldp.deployment.plan import Plan
 
 _SHARDS = 8  # without --peers; they fit the memory of a laptop
-_OF_RUN = (*(option[2:].replace("-", "_") for option in data_source.OF_A_TABLE.values()), "clusters", "epsilon")
-"""Options that both commands share with ``run``."""
 
 HELP = """Write Docker Compose or Kubernetes files for one round.
 
@@ -84,6 +83,7 @@ Image: TypeAlias = Annotated[str, typer.Option(metavar="IMAGE", help="Image that
 
 
 @app.command("compose", help=COMPOSE_HELP)
+@grouped("table", TableOptions, after="overrides")
 def compose(
     configuration: Configuration = None,
     peers: Peers = None,
@@ -98,22 +98,9 @@ def compose(
         int | None, typer.Option(metavar="MIB", help="Memory of the machine that runs it. Default: free memory here.")
     ] = None,
     overrides: Overrides = None,
-    csv: data_source.Csv = None,
-    label: data_source.Label = None,
-    classes: data_source.Classes = None,
-    leave_out: data_source.LeaveOut = None,
-    keep: data_source.Keep = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
-    read: data_source.Read = None,
-    sheet: data_source.Sheet = None,
-    clusters: data_source.Clusters = None,
-    epsilon: data_source.Epsilon = None,
+    *,
+    table: TableOptions,
 ) -> None:
-    """Runs ``p2p-labeldp deploy compose``, which ``COMPOSE_HELP`` describes."""
-    arguments = dict(locals())
-
     from p2p_labeldp.deployment import compose as composing
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
     from p2p_labeldp.deployment.plan import check_machine
@@ -125,18 +112,19 @@ def compose(
         check_machine(peers=peers, shards=shards, memory_mib=mib, subnet=_network(subnet))
         return [composing.shard_host(i) for i in range(shards)]
 
-    plan, chosen, settings = _plan(arguments, hosts, composing.LEARNER)
+    plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, hosts, composing.LEARNER)
     uid, gid = secrets_owner()
     document = composing.document(plan, image=image, user=f"{uid}:{gid}", subnet=subnet)
     what = f"{plan.peers} peers in {len(plan.shards)} containers, and a learner"
     text = as_yaml([document], heading=f"{what}. Written by `p2p-labeldp deploy compose`.")
-    write(out, public={"compose.yaml": text, plan.learner_file: settings}, secret=_secrets(plan))
+    write(out, public={"compose.yaml": text, plan.learner_file: settings}, secret=composing.secrets(plan))
     warn_about_secrets(out)
     _note_losses(plan, chosen)
     typer.echo(f"{out}/compose.yaml: {what}\n{next_commands.for_compose(out, table=chosen.data.csv)}")
 
 
 @app.command("k8s", help=K8S_HELP)
+@grouped("table", TableOptions, after="storage_class")
 def k8s(
     configuration: Configuration = None,
     peers: Peers = None,
@@ -149,21 +137,9 @@ def k8s(
         str | None,
         typer.Option(metavar="NAME", help="Storage class with ReadWriteMany. With it, peers outlast their pods."),
     ] = None,
-    csv: data_source.Csv = None,
-    label: data_source.Label = None,
-    classes: data_source.Classes = None,
-    leave_out: data_source.LeaveOut = None,
-    keep: data_source.Keep = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
-    read: data_source.Read = None,
-    sheet: data_source.Sheet = None,
-    clusters: data_source.Clusters = None,
-    epsilon: data_source.Epsilon = None,
+    *,
+    table: TableOptions,
 ) -> None:
-    """Runs ``p2p-labeldp deploy k8s``, which ``K8S_HELP`` describes."""
-    arguments = dict(locals())
     if storage_class is not None and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", storage_class):
         raise ConfigurationError(
             f"{storage_class[:80]!r} given; `kubectl get storageclass` lists the names", field="--storage-class"
@@ -175,7 +151,7 @@ def k8s(
         kubernetes.check(shards)
         return [kubernetes.shard_host(i) for i in range(shards)]
 
-    plan, chosen, settings = _plan(arguments, hosts, kubernetes.LEARNER)
+    plan, chosen, settings = _plan(configuration, table, overrides, peers, shards, examples, hosts, kubernetes.LEARNER)
     what = f"{plan.peers} peers in {len(plan.shards)} pods"
     of_peers = kubernetes.peers(plan, image=image, storage_class=storage_class)
     of_learner = kubernetes.learner(plan, image=image, storage_class=storage_class, configuration=settings)
@@ -195,17 +171,18 @@ def k8s(
 
 
 def _plan(
-    arguments: Mapping[str, Any], hosts: Callable[[int, int], list[str]], learner: str
+    configuration: str | None,
+    table: TableOptions,
+    overrides: list[str] | None,
+    peers: int | None,
+    shards: int | None,
+    examples: str | None,
+    hosts: Callable[[int, int], list[str]],
+    learner: str,
 ) -> tuple[Plan, Config, str]:
-    """Reads the data and plans the deployment.
+    """Reads the data, and returns the plan, its configuration, and the text of the learner's file.
 
-    Args:
-        arguments: The command's arguments, by name.
-        hosts: Checks the numbers of peers and shards against the platform's limits, and returns the shards' hosts.
-        learner: Host name of the learner.
-
-    Returns:
-        The plan, its configuration, and the text of the learner's file.
+    ``hosts`` checks the numbers of peers and shards against the platform's limits, and returns the shards' hosts.
     """
     from p2p_labeldp import experiment
     from p2p_labeldp.config import locate, text_files
@@ -213,14 +190,12 @@ def _plan(
     from p2p_labeldp.deployment.shard import read_content
     from p2p_labeldp.engines.processes import machine_limits
 
-    peers, shards, examples = arguments["peers"], arguments["shards"], arguments["examples"]
-    options = {name: arguments[name] for name in _OF_RUN}
-    overrides = [*(arguments["overrides"] or []), *([] if peers is None else [f"data.peers={peers}"])]
+    overrides = [*(overrides or []), *([] if peers is None else [f"data.peers={peers}"])]
     fields = {} if peers is None else {"data.peers": "--peers"}
     if peers is not None and shards is None:
         shards, fields["--shards"] = peers, "--shards (not given, so --peers)"
     with renaming_field(fields):
-        source = data_source.asked(arguments["configuration"], seed=None, overrides=overrides, **options)
+        source = table.subject(configuration, seed=None, overrides=overrides)
     with renaming_field({**source.options, **fields}):
         chosen = source.config
         if source.own:
@@ -262,10 +237,3 @@ def _network(subnet: str | None) -> ipaddress.IPv4Network | None:
         raise ConfigurationError(
             f"{subnet!r} given; a network such as 10.9.0.0/24 is needed", field="--subnet"
         ) from exc
-
-
-def _secrets(plan: Plan) -> dict[str, str]:
-    from p2p_labeldp.deployment.kubernetes import encoded
-
-    shards = {f"secrets/shard-{i}.json": encoded(shard) for i, shard in enumerate(plan.shards)}
-    return {"secrets/learner.key": plan.learner_key + "\n", **shards}

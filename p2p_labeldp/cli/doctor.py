@@ -41,7 +41,6 @@ def command(
         str | None, typer.Option(metavar="DIR", help="State of `join`: also list the codes of the sites that it knows.")
     ] = None,
 ) -> int:
-    """Runs ``p2p-labeldp doctor``, which ``HELP`` describes."""
     if file is not None:
         return _study(file, state, as_json=as_json)
     if state is not None:

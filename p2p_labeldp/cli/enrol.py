@@ -7,9 +7,9 @@ from typing import Annotated
 
 import typer
 
-from p2p_labeldp.cli.options.peer_address import peer_id
 from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
+from p2p_labeldp.network.options import peer_id
 from p2p_labeldp.network.options import read_enrolment as read_enrolment
 
 HELP = """Sign the enrolment of a peer.
@@ -34,7 +34,6 @@ def command(
     out: Annotated[str, typer.Option(metavar="FILE", help="New file for the enrolment.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print what was signed as one JSON object.")] = False,
 ) -> None:
-    """Runs ``p2p-labeldp enrol``, which ``HELP`` describes."""
     from p2p_labeldp.protocol import admission
 
     enrolled = peer_id(peer, field="PEER_ID")

@@ -33,7 +33,6 @@ def command(
     count: Annotated[int, typer.Option(metavar="N", help="Number of examples.")] = 3,
     out: Annotated[str, typer.Option(metavar="DIR", help="Directory for the files; created if missing.")] = "people",
 ) -> None:
-    """Runs ``p2p-labeldp examples``, which ``HELP`` describes."""
     from p2p_labeldp import config, experiment
     from p2p_labeldp.cli.options import data_source
     from p2p_labeldp.cli.output import new_file

@@ -59,7 +59,6 @@ def command(
     ] = False,
     dask: answers.Dask = None,
 ) -> int:
-    """Runs ``p2p-labeldp faults``, which ``HELP`` describes."""
     if not 1 <= scenarios <= MAX_SCENARIOS:
         raise ConfigurationError(f"{scenarios} given; it must be from 1 to {MAX_SCENARIOS}", field="--scenarios")
     from p2p_labeldp.engines.fault_simulation import presets

@@ -67,7 +67,6 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
 ) -> None:
-    """Runs ``p2p-labeldp federate``, which ``HELP`` describes."""
     from p2p_labeldp import config
 
     chosen = config.load(configuration or DEFAULT, overrides or [])  # first, so that its errors appear at once

@@ -28,7 +28,6 @@ def command(
     key: KeyFile,
     out: Annotated[str, typer.Option(metavar="FILE", help=f"New file, whose name ends in {SUFFIX}.")],
 ) -> None:
-    """Runs ``p2p-labeldp invite``, which ``HELP`` describes."""
     from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.sites import codes, guarantee, invitation, office
 

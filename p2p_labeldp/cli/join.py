@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
@@ -10,9 +11,10 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import MaxEpsilon, MaxLocalEpsilon
+from p2p_labeldp.cli.options.serving import Bind, bind_of
 from p2p_labeldp.cli.options.study import InvitationFile, Lines
-from p2p_labeldp.cli.options.tls import Bind, bind_of
 from p2p_labeldp.errors import ConfigurationError, PrivacyError, renaming_field
 
 if TYPE_CHECKING:
@@ -45,6 +47,7 @@ Example:
 _HIDDEN = "'hidden rows'"
 
 
+@grouped("reading", data_source.TableOptions, after={"max_colluder_epsilon": "sheet separator decimal encoding"})
 def command(
     file: InvitationFile,
     table: Annotated[str, typer.Argument(metavar="TABLE", help="Table with one row for each person.")],
@@ -62,18 +65,14 @@ def command(
     max_colluder_epsilon: Annotated[
         float | None, typer.Option(metavar="E", help="Largest epsilon against the learner with one site.")
     ] = None,
-    sheet: data_source.Sheet = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print each line as a JSON object.")] = False,
     leave_out: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Leave out a workbook's hidden rows.")] = None,
     keep: Annotated[str | None, typer.Option(metavar=_HIDDEN, help="Take part with these rows too.")] = None,
+    *,
+    reading: data_source.TableOptions,
 ) -> int:
-    """Runs ``p2p-labeldp join``, which ``HELP`` describes."""
     import asyncio
 
-    from p2p_labeldp.data import user_tables
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.protocol.messages import Place
@@ -95,13 +94,8 @@ def command(
     place, bound = None if listen is None else Place(*parse_place(listen, field="--listen")), bind_of(bind)
     if code is not None or not site_state.confirmed(directory, invited):
         _check_code(code, invited)
-    choices = user_tables.Choices(
-        sheet=sheet,
-        separator=data_source.separator_of(separator),
-        encoding=encoding,
-        decimal=decimal,
-        leave_out=_hidden_rows(leave_out, "--leave-out"),
-        keep=_hidden_rows(keep, "--keep"),
+    choices = replace(
+        reading.choices(), leave_out=_hidden_rows(leave_out, "--leave-out"), keep=_hidden_rows(keep, "--keep")
     )
     used = partial(site_state.has_rows, directory) if site_state.is_bound(directory) else None
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):

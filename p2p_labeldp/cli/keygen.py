@@ -28,7 +28,6 @@ def command(
     file: Annotated[str, typer.Argument(metavar="FILE", help="New file for the secret.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print the id as a JSON object.")] = False,
 ) -> None:
-    """Runs ``p2p-labeldp keygen``, which ``HELP`` describes."""
     from p2p_labeldp import durable_files
     from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.randomness import secure

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import sys
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing
+from dataclasses import asdict, dataclass
 from functools import partial
 from typing import Annotated
 
@@ -13,11 +14,10 @@ from p2p_labeldp.cli.options import data_source, round_source, study
 from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, dashboard_at
 from p2p_labeldp.cli.options.dashboard import say as say_aloud
-from p2p_labeldp.cli.options.round_source import LearnerState, NewState, Used, learner_store
-from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
+from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.cli.options.round_source import LearnerState, NewState, RoundOptions, Used, learner_store
+from p2p_labeldp.cli.options.serving import Serving, bind_of
 from p2p_labeldp.cli.output import next_commands
-from p2p_labeldp.cli.output.answers import printable
-from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
 from p2p_labeldp.errors import ConfigurationError
 
 HELP = """Open one round and train on its reports.
@@ -48,6 +48,17 @@ Examples:
 """
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Serving(Serving):
+    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False
+
+
+@grouped("table", RoundOptions, after={"context": round_source.ORDER})
+@grouped(
+    "serving",
+    _Serving,
+    after={"as_json": "operator", "dashboard": "bind tls_certificate tls_key tls_authority log_json quiet"},
+)
 def command(
     configuration: Annotated[
         str, typer.Argument(metavar="[NAME|PATH|TABLE]", help="Configuration, table of features, or invitation.")
@@ -68,52 +79,27 @@ def command(
     overrides: data_source.Overrides = None,
     out: Annotated[str | None, typer.Option(metavar="DIR", help="Save result and reports here.")] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
-    operator: OperatorPlace = None,
     dashboard: DashboardPlace = None,
-    bind: Bind = None,
-    tls_certificate: TlsCertificate = None,
-    tls_key: TlsKey = None,
-    tls_authority: TlsAuthority = None,
-    log_json: LogJson = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
     context: typer.Context = None,  # type: ignore[assignment]  # typer passes it; other callers need not
-    classes: round_source.Classes = None,
-    epsilon: data_source.Epsilon = None,
-    clusters: data_source.Clusters = None,
-    leave_out: data_source.LeaveOut = None,
-    keep: data_source.Keep = None,
-    read: data_source.Read = None,
-    sheet: data_source.Sheet = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
     exit_status: statuses.ExitStatus = False,
+    *,
+    table: RoundOptions,
+    serving: Serving,
 ) -> None:
-    """Runs ``p2p-labeldp learner``, which ``HELP`` describes."""
-    options = {"classes": classes, "epsilon": epsilon, "clusters": clusters, "leave_out": leave_out, "keep": keep}
-    options |= {"read": read, "sheet": sheet, "separator": separator, "decimal": decimal, "encoding": encoding}
     open_store = partial(learner_store, state=state, used=used, new_state=new_state)
     if configuration.endswith(study.SUFFIX):
         from p2p_labeldp.cli import study_learner
 
-        unused = {"manifest": manifest, "set": overrides or None, "operator": operator, "dashboard": dashboard}
-        round_source.refuse_given(unused | options | {"tls_authority": tls_authority}, "a study does not use it")
+        unused = {"manifest": manifest, "set": overrides or None, "operator": serving.operator, "dashboard": dashboard}
+        unused |= {**asdict(table), "tls_authority": serving.tls_authority}
+        data_source.refuse_given(unused, "given, but a study does not use it; leave it out")
         source = None if context is None else context.get_parameter_source("listen")
-        at = None if source is not None and source.name == "DEFAULT" else listen, bind, tls_certificate, tls_key
-        shown = study.Lines(as_json=as_json or log_json, quiet=quiet)
+        at = None if source is not None and source.name == "DEFAULT" else listen
         with statuses.locks_are_faults(exit_status):
-            raise typer.Exit(study_learner.start(configuration, key, open_store, at=at, out=out, lines=shown))
+            raise typer.Exit(study_learner.start(configuration, key, open_store, at, serving, out=out, as_json=as_json))
 
-    lines = JsonLines()
-
-    def say(line: str) -> None:
-        with suppress(OSError):  # a log on a full disk must not end the round
-            if log_json:
-                lines.say(line)
-            elif not quiet or line.startswith("warning: "):
-                print(printable(line), file=sys.stderr, flush=True)
-
-    chosen = round_source.chosen(configuration, overrides, options, say)
+    say = serving.say
+    chosen = round_source.chosen(configuration, overrides, table, say)
 
     from p2p_labeldp.cli.manifest import proposal_in
     from p2p_labeldp.crypto.keys import Keys
@@ -135,30 +121,29 @@ def command(
         raise ConfigurationError("missing; --manifest needs the key that signed the manifest", field="--key")
     keys = Keys(secure().identity()) if key is None else study.keys_in(key)
     proposal = None if manifest is None else proposal_in(manifest)
-    if log_json:
-        lines.attach()
+    log = serving.open_log()
     with statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
-        kept = None if key is None else stack.enter_context(closing(open_store(key)))
-        if exit_status and kept is not None and out is not None:
-            statuses.end_if_saved(out, learner=keys.peer_id, store=kept, say=say)
+        store = None if key is None else stack.enter_context(closing(open_store(key)))
+        if exit_status and store is not None and out is not None:
+            statuses.end_if_saved(out, learner=keys.peer_id, store=store, say=say)
         directory = None if out is None else stack.enter_context(run_directory.claimed(out))
         page = stack.enter_context(
-            dashboard_at(dashboard, title=configuration, kind="learner", say=lines.say if log_json else say_aloud)
+            dashboard_at(dashboard, title=configuration, kind="learner", say=say if log else say_aloud)
         )
         setup = LearnerSetup(
             keys=keys,
             host=host,
             port=port,
-            store=kept,
+            store=store,
             proposal=proposal,
-            operator=None if operator is None else parse_place(operator, field="--operator"),
-            sink=lines.hear if log_json else None,
+            operator=serving.operator_place(),
+            sink=log.hear if log else None,
             watcher=page,
-            bind=bind_of(bind),
-            tls=tls_of(tls_certificate, tls_key, tls_authority),
+            bind=bind_of(serving.bind),
+            tls=serving.tls(),
         )
         work = partial(lead, prepared_for(chosen, setup, say), setup, say=say, progress=page, out=directory)
-        done = event_loop.run(stopping.around(work, cancel=exit_status and kept is not None))
+        done = event_loop.run(stopping.around(work, cancel=exit_status and store is not None))
         if done is None:
             statuses.end_stopped(say)
         if page is not None:
@@ -169,7 +154,7 @@ def command(
             result_table.show(done.result, title=f"{configuration}, with peers of their own", file=sys.stdout)
             if out is not None:
                 typer.echo(next_commands.for_saved_run(out))
-        if kept is not None:
-            kept.forget()
+        if store is not None:
+            store.forget()
     if exit_status:
         statuses.end_with(reports=len(done.noisy.labels), members=done.result.peers, say=say)

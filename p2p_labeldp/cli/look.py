@@ -1,4 +1,4 @@
-"""Command `look`: shows how a table is read, before anything runs."""
+"""``look``: shows how a table is read, before anything runs."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Look
@@ -34,40 +35,28 @@ SCREEN_ONLY = " (on this screen only: it depends on single labels)"
 MOST = 40  # columns or remarks that are shown; --json has all
 
 
+@grouped(
+    "table",
+    data_source.TableOptions,
+    after={"file": "label classes leave_out keep read sheet separator decimal encoding"},
+)
 def command(
     file: Annotated[str, typer.Argument(metavar="FILE", help="The table.")],
-    label: data_source.Label = None,
-    classes: data_source.Classes = None,
-    leave_out: data_source.LeaveOut = None,
-    keep: data_source.Keep = None,
-    read: data_source.Read = None,
-    sheet: data_source.Sheet = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
     page: Annotated[
         str | None, typer.Option(metavar="PAGE", help="Write the same as an HTML page to this file.")
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the same as one JSON object.")] = False,
+    *,
+    table: data_source.TableOptions,
 ) -> None:
-    """Runs ``p2p-labeldp look``, which ``HELP`` describes."""
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.data import user_tables
     from p2p_labeldp.data.user_tables import ready_command
     from p2p_labeldp.data.user_tables.choices import column_choices
 
-    choices = user_tables.Choices(
-        classes=None if classes is None else tuple(name.strip() for name in classes.split(",")),
-        leave_out=tuple(leave_out or ()),
-        keep=tuple(keep or ()),
-        read=tuple(read or ()),
-        sheet=sheet,
-        separator=data_source.separator_of(separator),
-        decimal=decimal,
-        encoding=encoding,
-    )
+    choices = table.choices()
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"reading {file}"):
-        found = user_tables.look(file, label=label, choices=choices)
+        found = user_tables.look(file, label=table.label, choices=choices)
         continued = None
         if (label := found.label) is not None:
             found, answered = ready_command.previewed(found, choices)
@@ -152,8 +141,5 @@ def _write(page: str, text: str) -> None:
     """Writes the HTML page. Its name must end in .html or .htm, so that a typing error cannot overwrite the table."""
     if not page.lower().endswith((".html", ".htm")):
         raise ConfigurationError(f"{page!r} given; a name that ends with .html is needed", field="--page")
-    try:
+    with refusing_path(page, "written to", field="--page"):
         Path(page).write_text(text, encoding="utf-8", newline="\n")
-    except (OSError, ValueError) as exc:  # a null character in the name
-        reason = exc.strerror if isinstance(exc, OSError) else exc
-        raise ConfigurationError(f"{page!r} can't be written to: {reason}", field="--page") from exc

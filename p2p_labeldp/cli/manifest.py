@@ -5,27 +5,23 @@ from __future__ import annotations
 import json
 import os
 import time
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.options import data_source, round_source
+from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.cli.options.data_source import Overrides
-from p2p_labeldp.cli.options.policy import (
-    Colluders,
-    EnrolmentKey,
-    MaxColluderEpsilon,
-    MaxEpsilon,
-    MaxLocalEpsilon,
-    MinimumSize,
-    policy_of,
-    warn_without_limit,
-)
+from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits, warn_without_limit
 from p2p_labeldp.cli.options.study import keys_in
+from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.output.answers import printable
-from p2p_labeldp.errors import ConfigurationError, cause
+from p2p_labeldp.cli.peer import label_space_of
+from p2p_labeldp.errors import ConfigurationError, cause, refusing_path
+from p2p_labeldp.network.options import peer_id
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import Proposal
@@ -88,6 +84,7 @@ File = Annotated[str, typer.Argument(metavar="FILE", help="The signed manifest."
 
 
 @app.command("create", help=CREATE_HELP)
+@grouped("table", round_source.RoundOptions, after={"as_json": round_source.ORDER})
 def create(
     configuration: Annotated[
         str, typer.Argument(metavar="NAME|PATH|TABLE", help="Configuration, or table of features.")
@@ -96,24 +93,12 @@ def create(
     out: Annotated[str, typer.Option(metavar="FILE", help="New file for the manifest.")],
     overrides: Overrides = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the round's id as a JSON object.")] = False,
-    classes: round_source.Classes = None,
-    epsilon: data_source.Epsilon = None,
-    clusters: data_source.Clusters = None,
-    leave_out: data_source.LeaveOut = None,
-    keep: data_source.Keep = None,
-    read: data_source.Read = None,
-    sheet: data_source.Sheet = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
+    *,
+    table: round_source.RoundOptions,
 ) -> None:
-    """Runs ``p2p-labeldp manifest create``, which ``CREATE_HELP`` describes."""
-    options = {"classes": classes, "epsilon": epsilon, "clusters": clusters, "leave_out": leave_out, "keep": keep}
-    options |= {"read": read, "sheet": sheet, "separator": separator, "decimal": decimal, "encoding": encoding}
-    chosen = round_source.chosen(configuration, overrides, options, lambda line: typer.echo(printable(line), err=True))
+    chosen = round_source.chosen(configuration, overrides, table, lambda line: typer.echo(printable(line), err=True))
 
     from p2p_labeldp import experiment
-    from p2p_labeldp.cli.output import new_file
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.experiment import config_checks
     from p2p_labeldp.experiment.public_round import PublicRound
@@ -146,7 +131,6 @@ def show(
     file: File,
     as_json: Annotated[bool, typer.Option("--json", help="Print it as one JSON object.")] = False,
 ) -> None:
-    """Runs ``p2p-labeldp manifest show``, which ``SHOW_HELP`` describes."""
     from p2p_labeldp.errors import AuthenticationFailed, RemoteProtocolError
 
     try:
@@ -167,37 +151,23 @@ def show(
 
 
 @app.command("check", help=CHECK_HELP)
+@grouped("limits", Limits, after="classes")
 def check(
     file: File,
     learner: Annotated[str, typer.Option(metavar="ID", help="The learner this peer expects.")],
     classes: Annotated[str | None, typer.Option(metavar="A,B", help="Classes this peer expects, in order.")] = None,
-    max_epsilon: MaxEpsilon = None,
-    max_local_epsilon: MaxLocalEpsilon = None,
-    colluders: Colluders = None,
-    max_colluder_epsilon: MaxColluderEpsilon = None,
-    minimum_size: MinimumSize = 3,
     enrolment_key: EnrolmentKey = None,
     size: Annotated[
         list[int] | None, typer.Option("--size", metavar="S", help="Cluster size to check; may be repeated.")
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the answer as one JSON object.")] = False,
+    *,
+    limits: Limits,
 ) -> int:
-    """Runs ``p2p-labeldp manifest check``, which ``CHECK_HELP`` describes."""
-    from dataclasses import replace
-
-    from p2p_labeldp.cli.options.peer_address import peer_id
-    from p2p_labeldp.cli.peer import label_space_of
     from p2p_labeldp.errors import ProtocolError
     from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 
-    policy = policy_of(
-        max_epsilon=max_epsilon,
-        max_local_epsilon=max_local_epsilon,
-        colluders=colluders,
-        max_colluder_epsilon=max_colluder_epsilon,
-        minimum_size=minimum_size,
-        enrolment_key=enrolment_key,
-    )
+    policy = limits.policy(enrolment_key)
     expected = peer_id(learner, field="--learner")
     policy = replace(policy, learner=expected, classes=None if classes is None else label_space_of(classes).classes)
     for members in size or []:
@@ -297,9 +267,6 @@ def proposal_in(file: str) -> Proposal:
     """Reads a manifest that ``manifest create`` wrote, for a learner that is to run its round.
 
     When the round begins, the learner reads the round key from the file next to the manifest and deletes that file.
-
-    Raises:
-        ConfigurationError: The manifest cannot be read.
     """
     from p2p_labeldp.network.learner import Proposal
 
@@ -331,11 +298,8 @@ def _secret_in(secret_file: Path) -> bytes:
 def _read(file: str, *, field: str = "FILE") -> bytes:
     from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
 
-    try:
-        with Path(file).open("rb") as opened:
-            return opened.read(MAX_ENVELOPE_BYTES + 1)
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field=field) from exc
+    with refusing_path(file, "read", field=field), Path(file).open("rb") as opened:
+        return opened.read(MAX_ENVELOPE_BYTES + 1)
 
 
 def _open(file: str) -> OpenedManifest:

@@ -127,7 +127,6 @@ def command(
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
     steps: Steps = 300_000,
 ) -> None:
-    """Runs ``p2p-labeldp measure``, which ``HELP`` describes."""
     from p2p_labeldp import config
 
     chosen = config.load(configuration, overrides or [])  # before slow imports, so that errors appear at once

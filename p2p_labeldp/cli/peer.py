@@ -10,21 +10,11 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.options.peer_address import address_of
-from p2p_labeldp.cli.options.policy import (
-    Colluders,
-    EnrolmentKey,
-    MaxColluderEpsilon,
-    MaxEpsilon,
-    MaxLocalEpsilon,
-    MinimumSize,
-    policy_of,
-    warn_without_limit,
-)
-from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
-from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
-from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.network.options import keys_of
+from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits, warn_without_limit
+from p2p_labeldp.cli.options.serving import Serving
+from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
+from p2p_labeldp.network.options import address_of, bind_of, keys_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.data.labels import Example, LabelSpace
@@ -58,6 +48,8 @@ Example:
 """
 
 
+@grouped("limits", Limits, after="contact")
+@grouped("serving", Serving, after="as_json")
 def command(
     example: Annotated[str, typer.Argument(metavar="EXAMPLE", help="JSON file with features and label.")],
     key: Annotated[str, typer.Option(metavar="FILE", help="Key file, made by keygen.")],
@@ -67,11 +59,6 @@ def command(
     contact: Annotated[
         list[str] | None, typer.Option(metavar="ID@HOST:PORT", help="Peer to contact first; may be repeated.")
     ] = None,
-    max_epsilon: MaxEpsilon = None,
-    max_local_epsilon: MaxLocalEpsilon = None,
-    colluders: Colluders = None,
-    max_colluder_epsilon: MaxColluderEpsilon = None,
-    minimum_size: MinimumSize = 3,
     enrolment: Annotated[
         str | None,
         typer.Option(
@@ -109,13 +96,6 @@ def command(
         ),
     ] = False,
     as_json: Annotated[bool, typer.Option("--json", help="Print the outcome as one JSON object.")] = False,
-    operator: OperatorPlace = None,
-    bind: Bind = None,
-    tls_certificate: TlsCertificate = None,
-    tls_key: TlsKey = None,
-    tls_authority: TlsAuthority = None,
-    log_json: LogJson = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress; warnings stay.")] = False,
     label_budget: Annotated[
         float | None,
         typer.Option(
@@ -127,11 +107,12 @@ def command(
     exit_status: Annotated[
         bool, typer.Option("--exit-status", help="Without a report, exit with a status as `join` does instead of 0.")
     ] = False,
+    *,
+    limits: Limits,
+    serving: Serving,
 ) -> int:
-    """Runs ``p2p-labeldp peer``, which ``HELP`` describes."""
     from p2p_labeldp.cli.output import peer_ending
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
-    from p2p_labeldp.errors import check_number
     from p2p_labeldp.network import deployed_peers
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
@@ -140,16 +121,7 @@ def command(
         check_number(label_budget, "--label-budget", above=0)
     label_space = label_space_of(classes)
     own_example = read_example(example, label_space, label_id=label_id)
-    policy = policy_of(
-        max_epsilon=max_epsilon,
-        max_local_epsilon=max_local_epsilon,
-        colluders=colluders,
-        max_colluder_epsilon=max_colluder_epsilon,
-        minimum_size=minimum_size,
-        enrolment_key=enrolment_key,
-    )
-    place = None if operator is None else parse_place(operator, field="--operator")
-    tls = tls_of(tls_certificate, tls_key, tls_authority)
+    policy, place, tls = limits.policy(enrolment_key), serving.operator_place(), serving.tls()
     secret, peer_id = keys_of(key)
     opened = deployed_peers.opened(
         own_example,
@@ -160,18 +132,17 @@ def command(
         learner=address_of(learner, "--learner"),
         contacts=[address_of(text, "--contact") for text in contact or []],
         policy=policy,
-        bind=bind_of(bind),
+        bind=bind_of(serving.bind),
         enrolment=enrolment,
         state=state,
         new_state=new_state,
         another_roster=another_roster,
         label_budget=label_budget,
     )
-    lines, on_event = JsonLines(), None
-    if log_json:
-        lines.attach()
-        on_event = Announcer(lines.say, lines.hear)
-    elif not quiet:
+    on_event, as_text = None, not (serving.quiet or serving.log_json)
+    if log := serving.open_log():
+        on_event = Announcer(log.say, log.hear)
+    elif as_text:
         on_event = Announcer(lambda line: typer.echo(f"{'':10}{line}", err=True), _say)
     ends: list[Ended] = []
 
@@ -180,13 +151,13 @@ def command(
         tell_outcome(ended, as_json=as_json)
 
     with opened as party, Stopping() as stopping:
-        if not (quiet or log_json):
+        if as_text:
             typer.echo(f"this peer is {peer_id}@{listen}", err=True)
-        warn_without_limit(policy, budget=label_budget, log_json=log_json)
+        warn_without_limit(policy, budget=label_budget, log_json=serving.log_json)
         take_part([party], tell=on_event, ended=outcome, stopping=stopping, operator=place, tls=tls)
         spent = party.spent
     status, line = peer_ending.of(ends[0] if ends else None, spent=spent, stopped=stopping.asked)
-    if status and not (quiet or log_json):
+    if status and as_text:
         typer.echo(line, err=True)
     return int(status) if exit_status else 0
 
@@ -252,15 +223,9 @@ def label_space_of(classes: str) -> LabelSpace:
 
 
 def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Example:
-    """Reads one example from a JSON file.
+    """Reads one example from a JSON file. Errors never contain the label.
 
-    Args:
-        file: Path of the file.
-        label_space: Classes that its label can have.
-        label_id: Name of the example. The path is not used as its name, because one file can have several paths.
-
-    Raises:
-        ConfigurationError: The file cannot be read or has no valid example. The message never contains the label.
+    ``label_id`` names the example. The path is not used as its name, because one file can have several paths.
     """
     from p2p_labeldp.data.labels import Example
     from p2p_labeldp.deployment.shard import read_content

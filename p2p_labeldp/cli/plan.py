@@ -59,7 +59,6 @@ def command(
         float | None, typer.Option(metavar="P", help="Share of members that leave; sets the tolerated loss.")
     ] = None,
 ) -> None:
-    """Runs ``p2p-labeldp plan``, which ``HELP`` describes."""
     if (cluster_size is None) == (flip is None):
         raise ConfigurationError("give either --cluster-size or --flip")
     if leaving is not None and (flip is not None or tolerated_loss is not None):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
@@ -36,18 +37,16 @@ Examples:
 """
 
 
+@grouped("table", data_source.TableOptions, after={"out": "sheet separator decimal encoding"})
 def command(
     directory: Annotated[str, typer.Argument(metavar="DIR", help="Directory of a run on your own table.")],
     file: Annotated[str, typer.Argument(metavar="FILE", help="Table with new rows.")],
     out: Annotated[
         str | None, typer.Option(metavar="CSV", help="New file for the scored table. Default: standard output.")
     ] = None,
-    sheet: data_source.Sheet = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
+    *,
+    table: data_source.TableOptions,
 ) -> None:
-    """Runs ``p2p-labeldp predict``, which ``HELP`` describes."""
     from p2p_labeldp.cli.output import new_file, progress
     from p2p_labeldp.data import user_tables
     from p2p_labeldp.results import saved_model
@@ -55,10 +54,10 @@ def command(
     if out is not None and Path(out).exists():  # before the long part
         raise ConfigurationError(f"{out!r} exists already; choose a new file", field="--out")
     model = saved_model.load(directory)
-    choices = user_tables.Choices(sheet=sheet, separator=data_source.separator_of(separator), encoding=encoding)
+    choices = table.choices()
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "FILE"}), progress.long_step(f"scoring {file}"):
         rows = user_tables.read(file, choices=choices, label=[column.name for column in model.reading.columns])
-        found = model.reading.apply(rows, decimal=decimal)
+        found = model.reading.apply(rows, decimal=table.decimal)
         text = scored(rows, found, model)
     for note in (*rows.notes, *(finding.text for finding in found.findings)):
         typer.echo(f"note: {note}", err=True)

@@ -6,8 +6,8 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.cli.options.serving import TlsCertificate, TlsKey
 from p2p_labeldp.cli.options.study import InvitationFile, KeyFile, keys_in, listener
-from p2p_labeldp.cli.options.tls import TlsCertificate, TlsKey
 
 HELP = """Pass encrypted messages between the sites of a study.
 
@@ -32,7 +32,6 @@ def command(
     tls_certificate: TlsCertificate = None,
     tls_key: TlsKey = None,
 ) -> None:
-    """Runs ``p2p-labeldp relay``, which ``HELP`` describes."""
     from p2p_labeldp.network import event_loop
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.sites import invitation

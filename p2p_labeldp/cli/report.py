@@ -45,7 +45,6 @@ def command(
         bool, typer.Option("--json", help="Print the page's path and the warnings as one JSON object.")
     ] = False,
 ) -> None:
-    """Runs ``p2p-labeldp report``, which ``HELP`` describes."""
     from p2p_labeldp.reports import result_warnings
     from p2p_labeldp.reports.html import page
     from p2p_labeldp.results import saved_run

@@ -12,6 +12,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say
+from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import next_commands, table_notes
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
@@ -59,19 +60,10 @@ def _rare_collections() -> Iterator[None]:
         gc.set_threshold(*usual)
 
 
+@grouped("table", data_source.TableOptions, after=data_source.AS_IN_RUN)
 @_rare_collections()
 def command(
     configuration: data_source.Configuration = None,
-    csv: data_source.Csv = None,
-    label: data_source.Label = None,
-    classes: data_source.Classes = None,
-    leave_out: data_source.LeaveOut = None,
-    keep: data_source.Keep = None,
-    separator: data_source.Separator = None,
-    decimal: data_source.Decimal = None,
-    encoding: data_source.Encoding = None,
-    clusters: data_source.Clusters = None,
-    epsilon: data_source.Epsilon = None,
     suggest: Annotated[bool, typer.Option("--suggest", help="Print suggested clusters and noise, and exit.")] = False,
     engine: Annotated[
         str,
@@ -90,34 +82,17 @@ def command(
     dashboard: DashboardPlace = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
     quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
-    read: data_source.Read = None,
-    sheet: data_source.Sheet = None,
     mechanism: data_source.Mechanism = None,
+    *,
+    table: data_source.TableOptions,
 ) -> None:
-    """Runs ``p2p-labeldp run``, which ``HELP`` describes."""
     kind = None
     if mechanism is not None:
         from p2p_labeldp.api import own_mechanism
 
         kind = own_mechanism.kind_of(mechanism)
         overrides = [*(overrides or []), f"mechanism.kind={kind.key}"]
-    source = data_source.asked(
-        configuration,
-        csv=csv,
-        label=label,
-        classes=classes,
-        leave_out=leave_out,
-        keep=keep,
-        separator=separator,
-        decimal=decimal,
-        encoding=encoding,
-        clusters=clusters,
-        epsilon=epsilon,
-        seed=seed,
-        overrides=overrides,
-        read=read,
-        sheet=sheet,
-    )
+    source = table.subject(configuration, seed=seed, overrides=overrides)
     if suggest and not source.own:
         raise ConfigurationError("given without --csv; add --csv FILE", field="--suggest")
     chosen, seed = source.config, source.seed
@@ -135,31 +110,27 @@ def command(
         if source.own:
             chosen, suggestion = table_notes.chosen_clusters(chosen, seed=seed, fixed=source.fixed, say=not quiet)
             noise = table_notes.planned(chosen)
+            sentence = table_notes.sentence(suggestion, noise=noise)
             if suggest:
                 own = experiment.own_table(chosen)
                 columns = () if own is None else own.columns
-                typer.echo(
-                    table_notes.to_json(suggestion, noise=noise, columns=columns)
-                    if as_json
-                    else table_notes.sentence(suggestion, noise=noise)
-                )
+                typer.echo(table_notes.to_json(suggestion, noise=noise, columns=columns) if as_json else sentence)
                 return
             if not source.fixed:
                 clustered = suggestion.fitted
                 if not quiet:
-                    typer.echo(f"note: {table_notes.sentence(suggestion, noise=noise)}", err=True)
+                    typer.echo(f"note: {sentence}", err=True)
         with run_directory.claimed(out) if out is not None else nullcontext() as directory:
             privacy = "private" if seed is None else "study"
             with (
                 dashboard_at(dashboard, title=source.title, kind=privacy, say=say) as page,
                 nullcontext(None) if quiet else progress.watching(sys.stderr) as watcher,
             ):
-                both = progress.Several(watcher, page)
                 done = experiment.run(
                     chosen,
                     engine=engine,
                     seed=seed,
-                    progress=both,
+                    progress=progress.Several(watcher, page),
                     data_directory=data_dir,
                     clustered=clustered,
                     kind=kind,
@@ -183,22 +154,19 @@ def command(
     if not quiet and not as_json and seed is None:
         table_notes.say_yardsticks(done)
     if not as_json and out is None:
-        settings = [one for one in source.changes if not one.strip().startswith("conditions.")]  # both refuse them
-        typer.echo(_next(source, settings, peers=done.result.peers, bundled=data_dir is None))
+        typer.echo(_next(source, peers=done.result.peers, bundled=data_dir is None))
     elif out is not None and (not as_json or (source.own and not quiet)):
         typer.echo(next_commands.for_saved_run(out, claimed=bool(done.result.claim)), err=as_json)
 
 
-def _next(source: data_source.Subject, settings: list[str], *, peers: int, bundled: bool) -> str:
+def _next(source: data_source.Subject, *, peers: int, bundled: bool) -> str:
     """Returns the last lines of the output: what the user can do next.
 
     ``measure`` and ``deploy`` are suggested only for what they take: resampling, on data that need no ``--data-dir``.
     """
     config = source.config
-    if (
-        bundled
-        and config.data.csv is None
-        and (config.mechanism.kind, config.exchange.kind) == ("resampling", "resample")
-    ):
+    resamples = (config.mechanism.kind, config.exchange.kind) == ("resampling", "resample")
+    if bundled and config.data.csv is None and resamples:
+        settings = [one for one in source.changes if not one.strip().startswith("conditions.")]  # both refuse them
         return next_commands.for_configuration(source.title, settings, peers=peers)
     return "nothing was saved; to keep the reports and the guarantee of a run, add --out DIR"

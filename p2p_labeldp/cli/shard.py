@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 from contextlib import AbstractContextManager, ExitStack
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
-from p2p_labeldp.cli.options.policy import policy_of, warn_without_limit
-from p2p_labeldp.cli.options.tls import Bind, TlsAuthority, TlsCertificate, TlsKey, bind_of, tls_of
-from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network.options import SECRET_BYTES, address_of
+from p2p_labeldp.cli.options.groups import grouped
+from p2p_labeldp.cli.options.policy import warn_without_limit
+from p2p_labeldp.cli.options.serving import Serving
+from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.network.options import SECRET_BYTES, address_of, bind_of, policy_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.deployment.shard import Member, Shard
@@ -41,20 +40,15 @@ Example:
 """
 
 
+@grouped("serving", Serving, after="as_json")
 def command(
     file: Annotated[str, typer.Argument(metavar="FILE", help="Settings file of the peers.")],
     state: Annotated[str, typer.Option(metavar="DIR", help="Directory for the state files; created if missing.")],
     as_json: Annotated[bool, typer.Option("--json", help="Print each outcome as one JSON object.")] = False,
-    operator: OperatorPlace = None,
-    bind: Bind = None,
-    tls_certificate: TlsCertificate = None,
-    tls_key: TlsKey = None,
-    tls_authority: TlsAuthority = None,
-    log_json: LogJson = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress; warnings stay.")] = False,
     exit_status: statuses.ExitStatus = False,
+    *,
+    serving: Serving,
 ) -> None:
-    """Runs ``p2p-labeldp shard``, which ``HELP`` describes."""
     from msgspec.structs import asdict
 
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
@@ -63,25 +57,19 @@ def command(
     from p2p_labeldp.engines.processes.parent_death import raise_descriptor_limit
     from p2p_labeldp.events import Outcome
     from p2p_labeldp.network.stop_signals import Stopping
-    from p2p_labeldp.protocol.address import parse_place
 
     shard = read(file)
-    policy = policy_of(**asdict(shard.limits))
-    place = None if operator is None else parse_place(operator, field="--operator")
-    tls = tls_of(tls_certificate, tls_key, tls_authority)
+    policy, place, tls = policy_of(**asdict(shard.limits)), serving.operator_place(), serving.tls()
+    bind = bind_of(serving.bind)
     raise_descriptor_limit()
-    lines, on_event = JsonLines(), None
-    say = lines.say if log_json else (lambda _line: None) if quiet else partial(typer.echo, err=True)
-    if log_json:
-        lines.attach()
-    if log_json or not quiet:
-        on_event = Announcer(say, lines.hear if log_json else None)
+    log = serving.open_log()
+    on_event = None if serving.quiet and log is None else Announcer(serving.say, None if log is None else log.hear)
     with statuses.locks_are_faults(exit_status), Stopping() as stopping, ExitStack() as stack:
-        setups = [_party(shard, member, Path(state), policy=policy, bind=bind_of(bind)) for member in shard.peers]
+        setups = [_party(shard, member, Path(state), policy=policy, bind=bind) for member in shard.peers]
         waiting = {party.name: party for party in map(stack.enter_context, setups)}
-        if not log_json:
-            say(f"{len(waiting)} peers at {shard.host}")
-        warn_without_limit(policy, option="limits.max_epsilon in FILE (--max-epsilon of `peer`)", log_json=log_json)
+        if log is None:
+            serving.say(f"{len(waiting)} peers at {shard.host}")
+        warn_without_limit(policy, option="limits.max_epsilon in FILE (--max-epsilon of `peer`)", log_json=bool(log))
 
         def ended(outcome: Ended) -> None:
             del waiting[outcome.peer]
@@ -95,7 +83,7 @@ def command(
                 parties, tell=on_event, ended=ended, stopping=stopping, operator=place, tls=tls, resumable=exit_status
             )
     if exit_status and waiting:
-        statuses.end_stopped(say)
+        statuses.end_stopped(serving.say)
 
 
 def _party(
@@ -114,10 +102,8 @@ def _party(
             field="FILE",
         )
     place, secret = parse_place(f"{shard.host}:{member.port}", field="FILE"), _secret(member.key)
-    try:
+    with refusing_path(state, "written to", field="--state"):
         state.mkdir(parents=True, exist_ok=True)
-    except OSError as exc:
-        raise ConfigurationError(f"{str(state)!r} can't be written to: {exc.strerror}", field="--state") from exc
     label = label_space.classes.index(member.example.label)
     return deployed_peers.opened(
         Example(features=tuple(member.example.features), label=label, label_id=member.label_id),

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
 
+from p2p_labeldp.cli.options.serving import Serving, bind_of
 from p2p_labeldp.cli.options.study import Lines, keys_in, listener
-from p2p_labeldp.cli.options.tls import bind_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import save_run
@@ -28,22 +28,20 @@ def start(
     file: str,
     key: str | None,
     open_store: Callable[[str], Store],
+    listen: str | None,
+    serving: Serving,
     *,
-    at: tuple[str | None, str | None, str | None, str | None],
     out: str | None,
-    lines: Lines,
+    as_json: bool,
 ) -> int:
-    """Runs the study of an invitation file, and returns the exit status.
-
-    ``at`` has the options ``--listen``, ``--bind``, ``--tls-certificate`` and ``--tls-key``.
-    """
+    """Runs the study of an invitation file, and returns the exit status."""
     if key is None or out is None:
         raise ConfigurationError("missing; a study needs --key FILE and --out DIR", field="--out" if key else "--key")
-    invited, (listen, bind, certificate, tls_key) = read(file), at
+    invited, lines = read(file), Lines(as_json=as_json or serving.log_json, quiet=serving.quiet)
     keys = keys_in(key, role="learner", ids=[invited.learner])
-    host, port, tls = listener(invited.study.learner, listen, certificate, tls_key)
+    host, port, tls = listener(invited.study.learner, listen, serving.tls_certificate, serving.tls_key)
     with closing(open_store(key)) as store:
-        place = bind_of(bind) or host, port, tls
+        place = bind_of(serving.bind) or host, port, tls
         return lines.end(run(invited, keys=keys, store=store, at=place, out=out, lines=lines))
 
 

@@ -9,6 +9,7 @@ from typing import Annotated
 import typer
 
 from p2p_labeldp.cli.output.answers import printable
+from p2p_labeldp.network.options import peer_id
 
 HELP = """Check a run's signed guarantee, guarantee.json.
 
@@ -44,8 +45,6 @@ def command(
     ] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the checks as one JSON object.")] = False,
 ) -> int:
-    """Runs ``p2p-labeldp verify``, which ``HELP`` describes."""
-    from p2p_labeldp.cli.options.peer_address import peer_id
     from p2p_labeldp.network import store
     from p2p_labeldp.results import statement
 

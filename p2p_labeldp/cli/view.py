@@ -30,7 +30,6 @@ def command(
         typer.Option("--as", metavar="learner|mates:3,17|learner+mates:3,17|observer", help="The adversary."),
     ],
 ) -> None:
-    """Runs ``p2p-labeldp view``, which ``HELP`` describes."""
     from p2p_labeldp.reports import adversary_view
 
     who = adversary_view.parse_adversary(party)

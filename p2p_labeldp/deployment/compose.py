@@ -5,8 +5,14 @@ from __future__ import annotations
 from typing import Any
 
 from p2p_labeldp.deployment.plan import IMAGE, LEARNER_PORT, OPERATOR_PORT, Plan
+from p2p_labeldp.deployment.shard import encoded
 
 LEARNER = "learner"
+EVERYWHERE = "0.0.0.0"  # noqa: S104  # in a container, which others reach by its host name
+OPERATOR = f"127.0.0.1:{OPERATOR_PORT}"
+RESULT = "/state/result"
+_AS_JSON = ("--json", "--log-json")
+SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERATOR, *_AS_JSON]
 
 
 def shard_host(index: int) -> str:
@@ -15,13 +21,9 @@ def shard_host(index: int) -> str:
 
 
 def document(plan: Plan, *, image: str, user: str, subnet: str | None) -> dict[str, Any]:
-    """Returns the content of the Compose file.
+    """Returns the content of the Compose file. Without ``subnet``, Docker chooses that of the containers' network.
 
-    Args:
-        plan: The deployment.
-        image: The image of the learner and the peers.
-        user: ``uid:gid`` of the containers, which must own the secrets: Compose mounts them with their owner and mode.
-        subnet: Subnet of the containers' network. Docker chooses it by default.
+    ``user`` is ``uid:gid`` of the containers. It must own the secrets, which Compose mounts with their owner and mode.
     """
     shards = {shard_host(i): _shard(plan, i, image=image, user=user) for i in range(len(plan.shards))}
     network: dict[str, Any] = {"internal": True}  # no container needs the internet
@@ -38,6 +40,12 @@ def document(plan: Plan, *, image: str, user: str, subnet: str | None) -> dict[s
             **{f"shard-{i}": {"file": f"./secrets/shard-{i}.json"} for i in range(len(plan.shards))},
         },
     }
+
+
+def secrets(plan: Plan) -> dict[str, str]:
+    """Returns the text of each secret file that the Compose file names, by its relative path."""
+    shards = {f"secrets/shard-{i}.json": encoded(shard) for i, shard in enumerate(plan.shards)}
+    return {"secrets/learner.key": plan.learner_key + "\n", **shards}
 
 
 def _service(name: str, *, image: str, user: str, mib: int, files: int) -> dict[str, Any]:
@@ -76,13 +84,6 @@ def _shard(plan: Plan, index: int, *, image: str, user: str) -> dict[str, Any]:
     service["secrets"] = [f"shard-{index}"]
     service["command"] = ["shard", f"/run/secrets/shard-{index}", *SHARD_OPTIONS]
     return service
-
-
-EVERYWHERE = "0.0.0.0"  # noqa: S104  # in a container, which others reach by its host name
-OPERATOR = f"127.0.0.1:{OPERATOR_PORT}"
-RESULT = "/state/result"
-_AS_JSON = ("--json", "--log-json")
-SHARD_OPTIONS = ["--state", "/state", "--bind", EVERYWHERE, "--operator", OPERATOR, *_AS_JSON]
 
 
 def learner_arguments(plan: Plan, *, host: str) -> list[str]:

@@ -10,7 +10,7 @@ from typing import Any
 
 import yaml
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 IMAGE_USER = 10_001
 
@@ -23,18 +23,9 @@ def secrets_owner() -> tuple[int, int]:
 
 
 def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> None:
-    """Writes files into a new or empty directory.
-
-    Args:
-        out: The directory.
-        public: Text of each public file, by its path relative to ``out``.
-        secret: Text of each file that only its owner may read, by its relative path.
-
-    Raises:
-        ConfigurationError: The directory is not empty or cannot be written.
-    """
+    """Writes texts into the new or empty directory ``out``, by relative path. ``secret`` is for the owner only."""
     directory = Path(out)
-    try:
+    with refusing_path(out, "written", field="--out"):
         directory.mkdir(parents=True, exist_ok=True)
         if any(directory.iterdir()):
             raise ConfigurationError(f"{out!r} is not empty; choose a new directory", field="--out")
@@ -48,8 +39,6 @@ def write(out: str, *, public: Mapping[str, str], secret: Mapping[str, str]) -> 
         for name, text in public.items():
             (directory / name).write_bytes(text.encode())
             (directory / name).chmod(0o644)  # whatever the umask: the containers may run as another user
-    except OSError as exc:
-        raise ConfigurationError(f"{out!r} cannot be written: {exc.strerror}", field="--out") from exc
 
 
 def as_yaml(documents: Sequence[Mapping[str, Any]], *, heading: str) -> str:

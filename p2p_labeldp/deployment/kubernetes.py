@@ -12,10 +12,9 @@ from __future__ import annotations
 
 from typing import Any
 
-import msgspec
-
 from p2p_labeldp.deployment.compose import OPERATOR, SHARD_OPTIONS, learner_arguments
 from p2p_labeldp.deployment.plan import FIRST_PORT, INDEXES, LEARNER_PORT, SECRET_BYTES, Plan
+from p2p_labeldp.deployment.shard import encoded
 from p2p_labeldp.errors import ConfigurationError
 
 PEERS, LEARNER, READER = "p2p-peers", "p2p-learner", "p2p-result"
@@ -35,11 +34,7 @@ def shard_host(index: int) -> str:
 
 
 def check(shards: int) -> None:
-    """Checks that Kubernetes can run ``shards`` containers of peers.
-
-    Raises:
-        ConfigurationError: An Indexed Job cannot have that many.
-    """
+    """Refuses more containers of peers than an Indexed Job can have."""
     if shards > INDEXES:
         raise ConfigurationError(f"{shards} given; an Indexed Job can have at most {INDEXES}", field="--shards")
 
@@ -88,11 +83,8 @@ def peers(plan: Plan, *, image: str, storage_class: str | None = None) -> list[d
 def learner(plan: Plan, *, image: str, configuration: str, storage_class: str | None = None) -> list[dict[str, Any]]:
     """Returns the learner's Kubernetes objects. The learner waits for its quorum of peers.
 
-    Args:
-        plan: The deployment.
-        image: Name of the container image.
-        configuration: Text of the file ``plan.learner_file``.
-        storage_class: Storage class of its volume claim. Default: that of the Kubernetes cluster.
+    ``configuration`` is the text of the file ``plan.learner_file``. Without ``storage_class``, the volume claim has the
+    default class of the Kubernetes cluster.
     """
     pod = _pod(
         LEARNER,
@@ -132,11 +124,6 @@ def requested(plan: Plan) -> tuple[float, int]:
     """Returns the cores and the MiB of memory that the learner and all peers request together."""
     shards = len(plan.shards)
     return (shards + 1) * _MILLICORES / 1000, shards * (plan.shard_mib // 2) + plan.learner_mib // 2
-
-
-def encoded(shard: msgspec.Struct) -> str:
-    """Returns the settings of one container of peers as a line of JSON."""
-    return msgspec.json.encode(shard).decode() + "\n"
 
 
 def _object(kind: str, name: str, **fields: object) -> dict[str, Any]:

@@ -102,12 +102,7 @@ class Plan:
 
 
 def check_sizes(*, peers: int, shards: int) -> None:
-    """Checks the numbers of peers and of their containers (shards) against limits common to Compose and Kubernetes.
-
-    Raises:
-        ConfigurationError: There are fewer than two peers, no shard or an empty one, or more peers in a shard than a
-            process has ports or open files for.
-    """
+    """Refuses fewer than two peers, an empty shard, or more peers in a shard than it has ports or open files for."""
     if peers < 2:
         raise ConfigurationError(f"{peers} given; at least 2 are needed", field="--peers")
     if not 1 <= shards <= peers:
@@ -125,16 +120,9 @@ def check_sizes(*, peers: int, shards: int) -> None:
 
 
 def check_machine(*, peers: int, shards: int, memory_mib: int | None, subnet: IPv4Network | None) -> None:
-    """Checks that Docker can run all containers on one computer.
+    """Refuses more containers than one computer's bridge, subnet, Compose or memory allows.
 
-    Args:
-        peers: Number of all peers.
-        shards: Number of containers of peers.
-        memory_mib: Available memory; not checked if None.
-        subnet: Subnet of the containers; not checked if None.
-
-    Raises:
-        ConfigurationError: There are too many containers for the bridge, the subnet, Compose or the memory.
+    The available memory and the subnet are not checked if they are None.
     """
     containers = shards + 1
     if containers > BRIDGE_PORTS:
@@ -196,7 +184,7 @@ def make(
     if peers > config_checks.MAX_PROCESSES:  # that limit is for local runs; here a container is one process
         chosen = replace(chosen, network=replace(chosen.network, peers_per_process=peers))
     prepared = experiment.prepare(chosen, engine="processes", seed=None)
-    study, parameters = prepared.study, prepared.study.terms
+    local, parameters = prepared.study, prepared.study.terms
     least = int(prepared.sizes.min())
     if least < parameters.minimum_size:
         raise ConfigurationError(
@@ -206,9 +194,9 @@ def make(
     if examples is None:
         examples = [
             ShardContent(features=row.tolist(), label=parameters.classes[int(label)])
-            for row, label in zip(study.features, study.labels, strict=True)
+            for row, label in zip(local.features, local.labels, strict=True)
         ]
-    _check_examples(examples, classes=parameters.classes, dimension=study.features.shape[1])
+    _check_examples(examples, classes=parameters.classes, dimension=local.features.shape[1])
     # A peer's host and port are public and give its index, so the index must not show the order of the examples.
     examples = sorted(examples, key=lambda example: (example.features, example.label))
     random.SystemRandom().shuffle(examples)
@@ -221,7 +209,7 @@ def make(
     limits = _limits(chosen, len(parameters.classes))
 
     def member(i: int) -> Member:
-        contacts = [str(addresses[j]) for j in study.neighbours[i]]
+        contacts = [str(addresses[j]) for j in local.neighbours[i]]
         return Member(key=keys[i], port=places[i][1], example=examples[i], contacts=contacts)
 
     shards = tuple(

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import msgspec
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 
 class ShardLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -47,16 +47,17 @@ class Shard(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
     limits: ShardLimits = ShardLimits()
 
 
-def read(file: str) -> Shard:
-    """Reads the settings of one container of peers from a JSON file.
+def encoded(shard: msgspec.Struct) -> str:
+    """Returns the settings of one container of peers as a line of JSON."""
+    return msgspec.json.encode(shard).decode() + "\n"
 
-    Raises:
-        ConfigurationError: The file cannot be read or is not a shard. The message never quotes its secrets.
-    """
+
+def read(file: str) -> Shard:
+    """Reads the settings of one container of peers from a JSON file. Errors never quote its secrets."""
+    with refusing_path(file, "read", field="FILE"):
+        data = Path(file).read_bytes()
     try:
-        shard = msgspec.json.decode(Path(file).read_bytes(), type=Shard)
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} cannot be read: {exc.strerror}", field="FILE") from exc
+        shard = msgspec.json.decode(data, type=Shard)
     except (ValueError, RecursionError):
         raise ConfigurationError(f"{file!r} is not a shard; `p2p-labeldp deploy` writes them", field="FILE") from None
     if not shard.peers:
@@ -66,11 +67,10 @@ def read(file: str) -> Shard:
 
 def read_content(file: str, *, field: str) -> ShardContent:
     """Reads the JSON file of one example. Errors name the option ``field``, and never the label."""
-    try:
-        data = Path(file).read_bytes()  # Windows editors and PowerShell write a byte order mark, or UTF-16
+    with refusing_path(file, "read", field=field):
+        data = Path(file).read_bytes()
+    try:  # Windows editors and PowerShell write a byte order mark, or UTF-16
         return msgspec.json.decode(data.decode(json.detect_encoding(data)), type=ShardContent)
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field=field) from exc
     except (ValueError, RecursionError):  # msgspec's errors are ValueErrors
         raise ConfigurationError(
             f'{file!r} is not an example; it must be {{"features": [numbers], "label": "class"}}', field=field

@@ -1,9 +1,9 @@
-"""Options that choose a configuration or a user's table, shared by `run` and `compare`."""
+"""Options that choose a configuration or a user's table, and say how the table is read."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -12,24 +12,20 @@ from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.config import Config
+    from p2p_labeldp.data.user_tables import Choices
 
 DEFAULT = "breast-cancer"
-OF_A_TABLE = {
-    "data.csv": "--csv",
-    "data.label": "--label",
-    "data.classes": "--classes",
-    "data.leave_out": "--leave-out",
-    "data.keep": "--keep",
-    "data.separator": "--separator",
-    "data.decimal": "--decimal",
-    "data.encoding": "--encoding",
-    "data.read": "--read",
-    "data.sheet": "--sheet",
-}
+_READING = ("classes", "leave_out", "keep", "separator", "decimal", "encoding", "read", "sheet")
+OF_A_TABLE = {f"data.{name}": f"--{name.replace('_', '-')}" for name in ("csv", "label", *_READING)}
 OF_ROUNDS = {"seed": "--seed", "engine": "--engine"}
 OF_BOTH = {"clusters.count": "--clusters", "mechanism.target_epsilon": "--epsilon"}
 """Option that sets each configuration key or parameter, for error messages."""
 
+AS_IN_RUN = {
+    "configuration": "csv label classes leave_out keep separator decimal encoding clusters epsilon",
+    "quiet": "read sheet",
+}
+"""Places of the ``TableOptions`` in `run` and `compare`."""
 TABLES = (
     *(".csv", ".tsv", ".tab", ".txt", ".gz", ".zip", ".xlsx", ".xlsm", ".xls", ".xlsb", ".ods"),
     *(".parquet", ".feather", ".sav", ".zsav", ".dta", ".sas7bdat", ".xpt"),
@@ -114,69 +110,81 @@ class Subject:
     changes: Sequence[str] = ()
 
 
-def asked(
-    configuration: str | None,
-    *,
-    csv: str | None,
-    label: str | None,
-    classes: str | None,
-    leave_out: list[str] | None,
-    keep: list[str] | None,
-    separator: str | None,
-    decimal: str | None,
-    encoding: str | None,
-    clusters: int | None,
-    epsilon: float | None,
-    seed: int | None,
-    overrides: list[str] | None,
-    read: list[str] | None = None,
-    sheet: str | None = None,
-) -> Subject:
-    """Checks the command's options and returns the configuration that they select. Reads no data.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TableOptions:
+    """Group of the options that name a table and say how it is read, with the shortcuts for clusters and epsilon."""
 
-    Raises:
-        ConfigurationError: Options exclude each other, or a value is out of range.
-    """
-    from p2p_labeldp import config
+    csv: Csv = None
+    label: Label = None
+    classes: Classes = None
+    leave_out: LeaveOut = None
+    keep: Keep = None
+    separator: Separator = None
+    decimal: Decimal = None
+    encoding: Encoding = None
+    read: Read = None
+    sheet: Sheet = None
+    clusters: Clusters = None
+    epsilon: Epsilon = None
 
-    table_options: dict[str, Any] = {
-        "label": label,
-        "classes": None if classes is None else [name.strip() for name in classes.split(",")],
-        "leave_out": leave_out or None,
-        "keep": keep or None,
-        "separator": separator_of(separator),
-        "decimal": decimal,
-        "encoding": encoding,
-        "read": read or None,
-        "sheet": sheet,
-    }
-    if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
-        csv, configuration = configuration, None
-    changes = list(overrides or [])
-    shortcuts = {"clusters.count": clusters, "mechanism.target_epsilon": epsilon}
-    typed = {key: value for key, value in shortcuts.items() if value is not None}
-    options = _options(own=csv is not None, typed=typed, overrides=changes)
-    changes += [f"{key}={value}" for key, value in typed.items()]
-    fixed = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
-    if csv is None:
-        given = next((name for name, value in table_options.items() if value is not None), None)
-        if given is not None:
-            raise ConfigurationError("given without --csv; add --csv FILE", field=f"--{given.replace('_', '-')}")
+    def choices(self) -> Choices:
+        """Returns the options for the reader of tables."""
+        from p2p_labeldp.data.user_tables import Choices
+
+        given = self._given()
+        lists: dict[str, Any] = {name: tuple(one) for name, one in given.items() if isinstance(one, list)}
+        return Choices(**given | lists)
+
+    def subject(self, configuration: str | None, *, seed: int | None, overrides: list[str] | None) -> Subject:
+        """Checks the options and returns the configuration that they select. Reads no data."""
+        from p2p_labeldp import config
+
+        csv, data = self.csv, {"label": self.label, **self._given()}
+        if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
+            csv, configuration = configuration, None
+        changes = list(overrides or [])
+        shortcuts = {"clusters.count": self.clusters, "mechanism.target_epsilon": self.epsilon}
+        typed = {key: value for key, value in shortcuts.items() if value is not None}
+        options = _options(own=csv is not None, typed=typed, overrides=changes)
+        changes += [f"{key}={value}" for key, value in typed.items()]
+        if csv is None:
+            refuse_given(data, "given without --csv; add --csv FILE")
+            title = configuration or DEFAULT
+            with renaming_field(options):
+                chosen = config.load(title, changes)
+            seed = 0 if seed is None and chosen.data.csv is None else seed
+            return Subject(
+                title=title, config=chosen, own=False, fixed=True, seed=seed, options=options, changes=changes
+            )
+        if configuration is not None:
+            raise ConfigurationError(f"given together with {configuration!r}; leave one of them out", field="--csv")
+        if self.label is None:
+            raise ConfigurationError(
+                f"missing; name the column whose values are to be protected{_columns_of(csv)}", field="--label"
+            )
         with renaming_field(options):
-            chosen = config.load(configuration or DEFAULT, changes)
-        seed = 0 if seed is None and chosen.data.csv is None else seed
-        title = configuration or DEFAULT
-        return Subject(title=title, config=chosen, own=False, fixed=True, seed=seed, options=options, changes=changes)
-    if configuration is not None:
-        raise ConfigurationError(f"given together with {configuration!r}; leave one of them out", field="--csv")
-    if label is None:
-        raise ConfigurationError(
-            f"missing; name the column whose values are to be protected{_columns_of(csv)}", field="--label"
-        )
-    data = {"csv": csv, **{name: value for name, value in table_options.items() if value is not None}}
-    with renaming_field(options):
-        chosen = config.from_mapping({"data": data, "clusters": {"count": 1}}, changes)
-    return Subject(title=csv, config=chosen, own=True, fixed=fixed, seed=seed, options=options, changes=changes)
+            chosen = config.from_mapping({"data": {"csv": csv, **data}, "clusters": {"count": 1}}, changes)
+        fixed = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
+        return Subject(title=csv, config=chosen, own=True, fixed=fixed, seed=seed, options=options, changes=changes)
+
+    def _given(self) -> dict[str, Any]:
+        """Returns the given options that say how the table is read, as the section ``data`` has them."""
+        values = asdict(self) | {"separator": separator_of(self.separator)}
+        if self.classes is not None:
+            values["classes"] = [name.strip() for name in self.classes.split(",")]
+        return {name: values[name] for name in _READING if values[name] not in (None, [])}
+
+
+def asked(configuration: str | None, *, seed: int | None, overrides: list[str] | None, **options: Any) -> Subject:
+    """Returns the ``subject`` of the ``TableOptions`` that the keywords give."""
+    return TableOptions(**options).subject(configuration, seed=seed, overrides=overrides)
+
+
+def refuse_given(options: Mapping[str, Any], message: str) -> None:
+    """Raises ``ConfigurationError`` for the first of these options, by parameter name, that has a value."""
+    for name, value in options.items():
+        if value is not None:
+            raise ConfigurationError(message, field=f"--{name.replace('_', '-')}")
 
 
 def _columns_of(csv: str) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
@@ -54,6 +55,21 @@ EnrolmentKey: TypeAlias = Annotated[
 ]
 
 _LARGEST_LIMIT = 10.0  # at a larger epsilon, randomized response flips fewer than 1 in 22,000 labels
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Limits:
+    """Group of the options that limit the rounds in which a peer takes part."""
+
+    max_epsilon: MaxEpsilon = None
+    max_local_epsilon: MaxLocalEpsilon = None
+    colluders: Colluders = None
+    max_colluder_epsilon: MaxColluderEpsilon = None
+    minimum_size: MinimumSize = 3
+
+    def policy(self, enrolment_key: str | None) -> Policy:
+        """Checks the limits, and returns them as the peer's policy."""
+        return policy_of(**asdict(self), enrolment_key=enrolment_key)
 
 
 def warn_without_limit(

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
+from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
 
@@ -17,9 +18,6 @@ if TYPE_CHECKING:
     from p2p_labeldp.experiment.public_round import PublicRound
     from p2p_labeldp.network.store import Store
 
-Classes: TypeAlias = Annotated[
-    str | None, typer.Option(metavar="A,B", help="Classes of the peers' labels, in order. Needed with a table.")
-]
 LearnerState: TypeAlias = Annotated[
     str | None,
     typer.Option(
@@ -38,48 +36,40 @@ NewState: TypeAlias = Annotated[
     bool, typer.Option("--new-state", help="Create a new state file if the key's old one is lost.")
 ]
 _PUBLIC = ".public.json"  # ``public_round.SUFFIX``, whose module is slow to import
+ORDER = "classes epsilon clusters leave_out keep read sheet separator decimal encoding"
+"""The ``RoundOptions`` that the commands have."""
 
 
-def refuse_given(options: Mapping[str, Any], why: str) -> None:
-    """Raises ``ConfigurationError`` for the first of these options, by parameter name, that has a value."""
-    for name, value in options.items():
-        if value is not None:
-            raise ConfigurationError(f"given, but {why}; leave it out", field=f"--{name.replace('_', '-')}")
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RoundOptions(data_source.TableOptions):
+    """Group of the options for a table that has features and no labels."""
+
+    classes: Annotated[
+        str | None, typer.Option(metavar="A,B", help="Classes of the peers' labels, in order. Needed with a table.")
+    ] = None
 
 
 def chosen(
-    source: str, overrides: list[str] | None, options: Mapping[str, Any], say: Callable[[str], None]
+    source: str, overrides: list[str] | None, options: RoundOptions, say: Callable[[str], None]
 ) -> Config | PublicRound:
-    """Returns the round of a configuration, of a table of public features, or of a file that ``deploy`` wrote.
-
-    Args:
-        source: The command's argument.
-        overrides: Values of ``--set``.
-        options: ``epsilon``, ``clusters`` and the options of a table, as ``data_source.asked`` takes them.
-        say: Receives notes on a table.
-
-    Raises:
-        ConfigurationError: An option does not fit the source, or the source cannot be read.
-    """
+    """Returns the round of a configuration, of a table of public features, or of a file that ``deploy`` wrote."""
     table, public = source.lower().endswith(data_source.TABLES), source.endswith(_PUBLIC)
-    if table and options["classes"] is None:
+    if table and options.classes is None:
         raise ConfigurationError("missing; name the classes of the peers' labels, such as no,yes", field="--classes")
     if not table:
-        usable = {"epsilon"} if public else {"epsilon", "clusters"}
-        refuse_given({name: options[name] for name in options if name not in usable}, f"{source!r} is not a table")
-    if public:
-        from p2p_labeldp.experiment import public_round
-
-        target = [] if options["epsilon"] is None else [f"mechanism.target_epsilon={options['epsilon']}"]
-        with renaming_field(data_source.OF_BOTH if target else {}):
-            return public_round.read(source, [*(overrides or []), *target])
-    label = "label" if table else None  # a configuration with a table must name one, but no column is read as such
-    asked = data_source.asked(source, csv=None, label=label, seed=None, overrides=overrides, **options)
-    if not table:
-        return asked.config
+        unused = replace(options, epsilon=None, clusters=options.clusters if public else None)
+        data_source.refuse_given(asdict(unused), f"given, but {source!r} is not a table; leave it out")
+    if not (table or public):
+        return options.subject(source, seed=None, overrides=overrides).config
 
     from p2p_labeldp.experiment import public_round
 
+    if public:
+        target = [] if options.epsilon is None else [f"mechanism.target_epsilon={options.epsilon}"]
+        with renaming_field(data_source.OF_BOTH if target else {}):
+            return public_round.read(source, [*(overrides or []), *target])
+    # A configuration with a table must name a label, but no column is read as such.
+    asked = replace(options, label="label").subject(source, seed=None, overrides=overrides)
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
         found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say)
     say(f"each peer's features, in order: {', '.join(found.reading.features)}")

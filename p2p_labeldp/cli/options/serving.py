@@ -1,0 +1,75 @@
+"""Options of the commands that accept connections from peers: TLS, addresses and the log."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Annotated, TypeAlias
+
+import typer
+
+from p2p_labeldp.cli.output.answers import printable
+from p2p_labeldp.cli.output.logs import JsonLines, LogJson, OperatorPlace
+from p2p_labeldp.network.options import bind_of as bind_of
+from p2p_labeldp.network.options import tls_of as tls_of
+
+if TYPE_CHECKING:
+    from p2p_labeldp.network.tls import Tls
+
+TlsCertificate: TypeAlias = Annotated[
+    str | None,
+    typer.Option("--tls-certificate", metavar="FILE", help="Use TLS. This computer's certificate, PEM."),
+]
+TlsKey: TypeAlias = Annotated[
+    str | None, typer.Option("--tls-key", metavar="FILE", help="The certificate's private key, PEM.")
+]
+TlsAuthority: TypeAlias = Annotated[
+    str | None, typer.Option("--tls-authority", metavar="FILE", help="Certificate authority of the other parties, PEM.")
+]
+Bind: TypeAlias = Annotated[
+    str | None,
+    typer.Option(
+        "--bind",
+        metavar="ADDRESS",
+        help="Address to listen on, such as 0.0.0.0, if it differs from the HOST in --listen that others use.",
+    ),
+]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Serving:
+    """Group of the options that `peer`, `shard` and `learner` share."""
+
+    operator: OperatorPlace = None
+    bind: Bind = None
+    tls_certificate: TlsCertificate = None
+    tls_key: TlsKey = None
+    tls_authority: TlsAuthority = None
+    log_json: LogJson = False
+    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress; warnings stay.")] = False
+
+    def operator_place(self) -> tuple[str, int] | None:
+        """Returns host and port of ``--operator``."""
+        from p2p_labeldp.protocol.address import parse_place
+
+        return None if self.operator is None else parse_place(self.operator, field="--operator")
+
+    def tls(self) -> Tls | None:
+        """Loads the files for TLS, if they are given."""
+        return tls_of(self.tls_certificate, self.tls_key, self.tls_authority)
+
+    def open_log(self) -> JsonLines | None:
+        """With ``--log-json``, redirects the package's loggers to JSON lines and returns their writer."""
+        if not self.log_json:
+            return None
+        lines = JsonLines()
+        lines.attach()
+        return lines
+
+    def say(self, line: str) -> None:
+        """Writes a line of progress, or a warning, to stderr."""
+        with suppress(OSError):  # a log on a full disk must not end the round
+            if self.log_json:
+                JsonLines().say(line)
+            elif not self.quiet or line.startswith("warning: "):
+                typer.echo(printable(line), err=True)
