@@ -9,8 +9,8 @@ The folders, from the bottom up; a module imports only from the lines above its 
 - ``errors``, ``user_state``, ``durable_files``: exceptions and range checks; the user's state directory; locks and
   flushes of files
 - ``randomness``, ``events``: all random numbers; everything that a round records
-- ``config``, ``crypto``, ``data``, ``mechanisms``: configuration files; keys, signatures, encryption; examples, data
-  sets and users' tables; mechanisms for labels
+- ``crypto``, ``data``, ``mechanisms``: keys, signatures, encryption; data sets and users' tables; mechanisms for labels
+- ``config``: configuration files
 - ``accounting``, ``learning``, ``auditing``: upper bounds of epsilon; models; lower bounds of epsilon from observed
   rounds
 - ``protocol``: the state machines of peers and learner, without I/O
@@ -76,36 +76,26 @@ __all__ = [
 ]
 
 _HOMES = {
-    "simulate": "api.notebook",
-    "account": "api.notebook",
-    "plan": "api.notebook",
-    "measure": "api.notebook",
-    "audit": "api.audits",
-    "compare": "api.notebook",
-    "federate": "api.federation",
-    "open_round": "api.take_part",
-    "take_part": "api.take_part",
-    "release_labels": "api.released_labels",
-    "ReleasedLabels": "api.released_labels",
-    "LabelDPClassifier": "api.estimator",
-    "Accountant": "api.accountant",
-    "load": "config",
-    "run": "experiment",
-    "Config": "config",
-    "Run": "experiment",
-    "Result": "results.result",
-    "plan_roster": "accounting.planning",
-    "roster_epsilon": "accounting.planning",
-    "RosterPlan": "accounting.planning",
-    "LabelDPError": "errors",
-    "ConfigurationError": "errors",
+    "accounting.planning": ("RosterPlan", "plan_roster", "roster_epsilon"),
+    "api.accountant": ("Accountant",),
+    "api.audits": ("audit",),
+    "api.estimator": ("LabelDPClassifier",),
+    "api.federation": ("federate",),
+    "api.notebook": ("account", "compare", "measure", "plan", "simulate"),
+    "api.released_labels": ("ReleasedLabels", "release_labels"),
+    "api.take_part": ("open_round", "take_part"),
+    "config": ("Config", "load"),
+    "errors": ("ConfigurationError", "LabelDPError"),
+    "experiment": ("Run", "run"),
+    "results.result": ("Result",),
 }
 
 
 def __getattr__(name: str) -> Any:
-    if name not in _HOMES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)
+    for module, names in _HOMES.items():
+        if name in names:
+            return getattr(import_module(f"{__name__}.{module}"), name)
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 def __dir__() -> list[str]:

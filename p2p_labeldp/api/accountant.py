@@ -52,13 +52,13 @@ class Accountant:
     whose labels they are. With ``peers``, each label is charged only for the releases that include it.
 
     An accountant is shared, never copied: ``sklearn.base.clone`` and ``copy`` return the same object. Another process
-    can only get a copy. That copy refuses to record releases, because the original would miss them.
+    can only get a copy. The original would miss what that copy records, so recording there raises ``PrivacyError``.
 
     Args:
-        budget: Largest epsilon against the learner, and its delta. A release that would exceed it is refused.
+        budget: Largest epsilon against the learner, and its delta. A release beyond it raises ``BudgetExhausted``.
 
     Raises:
-        ConfigurationError: The budget is not a pair of an epsilon and a delta.
+        ConfigurationError: Here and in each method: a value is out of range, or an adversary is unknown.
     """
 
     def __init__(self, *, budget: tuple[float, float] | None = None) -> None:
@@ -100,10 +100,7 @@ class Accountant:
             peers: Ids of the labels' owners. Default: the same owners in all releases.
 
         Raises:
-            ConfigurationError: A value is out of range, or not exactly one of epsilon and flip_probability is given.
             UnsupportedComposition: Flips are reused, but not those of the last release of labels.
-            BudgetExhausted: The release would exceed the budget.
-            PrivacyError: This accountant is a copy in another process.
         """
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
@@ -145,11 +142,6 @@ class Accountant:
             sampling_probability: Probability with which each example is in a batch.
             steps: Number of batches.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
-
-        Raises:
-            ConfigurationError: A value is out of range.
-            BudgetExhausted: The release would exceed the budget.
-            PrivacyError: This accountant is a copy in another process.
         """
         release = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=steps)
         self.record(release, peers=peers)
@@ -174,11 +166,6 @@ class Accountant:
             report_epsilon: Local epsilon of one report, direction and magnitude together.
             reports: Largest number of reports of a peer. Default: one in each round.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
-
-        Raises:
-            ConfigurationError: A value is out of range.
-            BudgetExhausted: The release would exceed the budget.
-            PrivacyError: This accountant is a copy in another process.
         """
         models = NoisySteps(noise_multiplier=noise_multiplier, sampling_probability=sampling_probability, steps=rounds)
         reports = rounds if reports is None else reports
@@ -195,8 +182,6 @@ class Accountant:
 
         Raises:
             UnsupportedComposition: The event has another type.
-            BudgetExhausted: The release would exceed the budget.
-            PrivacyError: This accountant is a copy in another process.
         """
         self.record(*dp_events.releases_of(event, count))
 
@@ -207,10 +192,6 @@ class Accountant:
             releases: Descriptions of the releases, such as ``LabelRounds`` or ``NoisySteps``.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
             seeded: Whether the random values come from a known seed.
-
-        Raises:
-            BudgetExhausted: The releases would exceed the budget.
-            PrivacyError: This accountant is a copy in another process.
         """
         self._change(lambda history: history.with_releases(releases, peers), seeded=seeded)
 
@@ -222,12 +203,9 @@ class Accountant:
         """Returns the epsilon of all releases together, at one delta or at several.
 
         Args:
-            delta: One delta or an array of deltas, at least 0 and below 1. Default: 1/s^2 of the smallest cluster.
+            delta: One delta or an array of deltas, at least 0 and below 1. Default: 1/s^2 of the smallest cluster;
+                required if no labels were released in clusters.
             view: The adversary: ``learner``, ``learner+N`` (with N members), ``learner+all`` or ``models``.
-
-        Raises:
-            ConfigurationError: A delta is out of range, the adversary is unknown, or delta is missing and no labels
-                were released in clusters.
         """
         at = self._history.default_delta if delta is None else delta
         if at is None:
@@ -245,9 +223,6 @@ class Accountant:
         Args:
             epsilon: One epsilon or an array of epsilons, at least 0.
             view: The adversary: ``learner``, ``learner+N`` (with N members), ``learner+all`` or ``models``.
-
-        Raises:
-            ConfigurationError: An epsilon is out of range, or the adversary is unknown.
         """
         colluders_of(view)
         return _each(epsilon, "epsilon", lambda value: self._history.delta(view, value))
@@ -281,18 +256,7 @@ class Accountant:
         )
 
     def plot(self, *, views: Sequence[str] = (LEARNER, EVERYBODY), ax: Any = None) -> Any:
-        """Plots delta against epsilon, one line for each adversary.
-
-        Args:
-            views: The adversaries.
-            ax: Axes of matplotlib to draw on. Default: new ones.
-
-        Returns:
-            The axes.
-
-        Raises:
-            ConfigurationError: An adversary is unknown.
-        """
+        """Plots delta against epsilon for each adversary, on Matplotlib's axes ``ax`` or new ones, and returns them."""
         from p2p_labeldp.reports import plots
 
         largest = max(self.epsilon(USUAL_DELTA, view=view) for view in views)
@@ -332,9 +296,6 @@ class Accountant:
         """Restores an account that ``to_json`` saved.
 
         Peer ids are not saved, so later releases are charged to all earlier labels.
-
-        Raises:
-            ConfigurationError: The text is not an account.
         """
         saved = SavedAccount.from_json(text)
         found = cls(budget=saved.budget)
@@ -393,6 +354,11 @@ class Accountant:
                     )
             self._history = history
             self._seeded |= seeded
+
+
+def distinct_clusters(clusters: Iterable[Members]) -> tuple[Members, ...]:
+    """Returns the clusters of a release, smallest first. Equal clusters have equal guarantees, so one of them stays."""
+    return tuple(sorted(set(clusters), key=lambda members: members.size))
 
 
 def _claims(releases: Iterable[AnyRelease]) -> list[str]:

@@ -12,7 +12,7 @@ from numbers import Integral, Real
 from typing import Any, ParamSpec, TypeVar
 
 from p2p_labeldp import config
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -52,17 +52,9 @@ def overrides_of(settings: Mapping[str, Any] | None) -> list[str]:
 
 
 def check_audited_rounds(cluster_size: int, trials: int) -> None:
-    """Refuses an audit that is too small or too large, before anything slow is imported.
-
-    Raises:
-        ConfigurationError: A number is out of range.
-    """
-    for name, value, least, most in (
-        ("cluster_size", cluster_size, 1, MAX_AUDITED_SIZE),
-        ("trials", trials, 2, MAX_TRIALS),
-    ):
-        if not least <= value <= most:
-            raise ConfigurationError(f"{value} given; it must be from {least} to {most}", field=name)
+    """Refuses an audit that is too small or too large, before anything slow is imported."""
+    check_integer(cluster_size, "cluster_size", least=1, most=MAX_AUDITED_SIZE)
+    check_integer(trials, "trials", least=2, most=MAX_TRIALS)
 
 
 def conditions_of(given: Mapping[str, float]) -> config.Conditions:

@@ -2,35 +2,30 @@
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
 from p2p_labeldp import config, randomness
 from p2p_labeldp.api import own_mechanism
 from p2p_labeldp.api.arguments import Default, check_audited_rounds, conditions_of, own_errors
-from p2p_labeldp.api.frames import Tabular, frame_of
-from p2p_labeldp.api.measuring import stated_audit
-from p2p_labeldp.api.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, audit_cluster, counting, silent
+from p2p_labeldp.api.frames import Tabular
+from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS, RELEASES, ClusterAudit, silent
 from p2p_labeldp.auditing import audit as audits
 from p2p_labeldp.auditing import contract
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS, check_steps
 from p2p_labeldp.auditing.mechanism import measured_epsilon
-from p2p_labeldp.engines import peer_source, population_source
+from p2p_labeldp.engines import peer_source, population_source, table
 from p2p_labeldp.engines.peer_source import PEERS, NetworkSource
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import check_engine
-from p2p_labeldp.mechanisms import kinds, masked_counts
+from p2p_labeldp.mechanisms import kinds, masked_counts, resampling
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 from p2p_labeldp.reports import measurements
 from p2p_labeldp.results import central_mechanisms
-
-if TYPE_CHECKING:
-    import pandas as pd
 
 _TRIALS = Default(100_000)
 _FLIP = 0.1
@@ -38,7 +33,7 @@ _FLIP = 0.1
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class AuditResult(Tabular):
-    """Result of an audit.
+    """Result of an audit. ``frame()`` has a row for each test.
 
     Args:
         epsilon_lower: Lower bound on epsilon at ``delta``, which holds with the stated confidence.
@@ -71,11 +66,8 @@ class AuditResult(Tabular):
     no_interval: str | None = "an interval needs resampling with two classes and a flip probability"
     claim: str | None = None
 
-    def frame(self) -> pd.DataFrame:
-        """Returns a data frame with a row for each test."""
-        return frame_of(
-            {"test": name, "p_value": value, "failed": name in self.failed} for name, value in self.conformance.items()
-        )
+    def _rows(self) -> list[dict[str, Any]]:
+        return [{"test": name, "p_value": p, "failed": name in self.failed} for name, p in self.conformance.items()]
 
     def __repr__(self) -> str:
         failed = f": {', '.join(self.failed)}" if self.failed else ""
@@ -135,43 +127,45 @@ def audit(
     check_audited_rounds(cluster_size, trials)
     check_engine(engine)
     check_steps(steps)
-    chosen = own_mechanism.audited(kinds.RESAMPLING if mechanism is None else mechanism)
-    kind = chosen if isinstance(chosen, kinds.Kind) and chosen.key != kinds.RESAMPLING else None
-    if trials is _TRIALS and kind not in (None, masked_counts.KIND):
-        trials = stated_audit.TRIALS
-    trials = LEAST_TRIALS_OF_PEERS if trials is _TRIALS and engine != "population" else int(trials)
-    randomness.check_seed(seed)
+    kind, code = own_mechanism.audited(kinds.RESAMPLING if mechanism is None else mechanism)
+    has_peers = table.named(engine).has_peers
+    if trials is _TRIALS and kind not in (None, resampling.KIND, masked_counts.KIND):
+        trials = RELEASES
+    cluster = ClusterAudit(
+        size=cluster_size,
+        trials=LEAST_TRIALS_OF_PEERS if trials is _TRIALS and has_peers else int(trials),
+        steps=steps,
+        seed=randomness.check_seed(seed),
+        confidence=confidence,
+        delta=delta,
+        progress=progress,
+        on_rounds=on_rounds,
+    )
     simulated = conditions_of(conditions or {})
-    if engine != "virtual":
+    if not table.named(engine).has_virtual_network:
         simulated.refuse()
     if simulated.leaving:
         raise ConfigurationError("given, but an audit needs whole clusters; remove the key", field="conditions.leaving")
-    at: dict[str, Any] = {"delta": delta, "confidence": confidence}
     if honest is not None and kind != masked_counts.KIND:
         raise ConfigurationError(f"{honest} given; only the mechanism masked_counts takes it", field="honest")
-    if kind is not None:
-        if engine != "population" or flip_probability is not None or peers is not None:
+    if kind is not None and kind != resampling.KIND:
+        if has_peers or flip_probability is not None or peers is not None:
             raise ConfigurationError(f"{mechanism} takes no engine, peers or flip probability", field="mechanism")
-        classes = getattr(own_mechanism.Code.of(mechanism).found, "num_classes", 2) if kind.key == kinds.OWN else 2
+        classes = None if code is None else getattr(code.found, "num_classes", None)
         settings = config.Mechanism(target_epsilon=1.0 if epsilon is None else float(epsilon))
         created = central_mechanisms.of_labels(kind, settings, classes if isinstance(classes, int) else 2)
-        at |= {"size": cluster_size, "trials": trials, "seed": seed, "progress": progress, "on_rounds": on_rounds}
-        return _audited(stated_audit.audit_stated(created, honest=honest, **at) | {"claim": kind.claim})
+        return _result(cluster.of_stated(created, honest=honest) | {"claim": kind.claim})
     if epsilon is not None:
         raise ConfigurationError(f"{epsilon} given; this mechanism takes only a flip probability", field="epsilon")
-    drawn = counting(trials, progress, on_rounds)
-    resampling: Callable[..., Any] = functools.partial(
-        audit_cluster, size=cluster_size, trials=trials, steps=steps, seed=seed, drawn=drawn, progress=progress, **at
-    )
-    if isinstance(chosen, own_mechanism.Code):
-        if engine != "population":
+    if code is not None:
+        if has_peers:
             raise ConfigurationError(f"{engine!r} given; a mechanism of your own needs no engine", field="engine")
-        return _of_mechanism(chosen, cluster_size, trials, flip_probability, seed, at, resampling)
+        with own_mechanism.blaming(code):
+            return _result(_of_samples(code, cluster, flip_probability))
     flip = _FLIP if flip_probability is None else check_flip_probability(flip_probability)
-    if engine == "population":
-        if peers is not None:
-            raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
-        return _audited(resampling(None, flip=flip)[1])
+    table.check_peers(engine, peers)
+    if not has_peers:
+        return _result(cluster.of_resampling(None, flip)[1])
     network = NetworkSource(
         engine=engine,
         cluster_size=cluster_size,
@@ -182,50 +176,35 @@ def audit(
         clock=clock,
         conditions=simulated,
     )
-    return _audited(resampling(network, flip=flip)[1])
+    return _result(cluster.of_resampling(network, flip)[1])
 
 
-def _of_mechanism(
-    code: own_mechanism.Code,
-    cluster_size: int,
-    trials: int,
-    flip: float | None,
-    seed: int,
-    at: dict[str, Any],
-    resampling: Callable[..., Any],
-) -> AuditResult:
-    """Runs the basic checks on a user's mechanism, then audits it, as resampling if it has a flip probability."""
-    with own_mechanism.blaming(code):
-        own = own_mechanism.load(code, flip_probability=flip)
-        claimed = getattr(own, "flip_probability", None)
-        if flip is not None and claimed != flip:
-            raise ConfigurationError(
-                f"{flip} given, but the flip probability of {code} is {claimed}", field="flip_probability"
-            )
-        checked = contract.check(
-            own,
-            cluster_size=cluster_size,
-            seed=seed,
-            trials=min(trials, 100_000),
-            rows=max(2, min(2_000, audits.SHOWN_LABELS // cluster_size)),
+def _of_samples(code: own_mechanism.Code, cluster: ClusterAudit, flip: float | None) -> dict[str, Any]:
+    """Checks the contract of a user's mechanism with ``sample``, then audits it: as resampling if it flips."""
+    own = own_mechanism.load(code, flip_probability=flip)
+    claimed: Any = getattr(own, "flip_probability", None)
+    if flip is not None and claimed != flip:
+        raise ConfigurationError(
+            f"{flip} given, but the flip probability of {code} is {claimed}", field="flip_probability"
         )
-        record: dict[str, Any] = {"conformance": {}, "threshold": SIGNIFICANCE, "failed": [], "verdict": "pass"}
-        if "outputs" in checked.broken:  # nothing can be counted
-            record |= {"epsilon_lower": 0.0, "confidence": at["confidence"], "delta": at["delta"] or 0.0}
-        elif own_mechanism.flips(own):
-            record |= resampling(own, flip=claimed)[1]
-        else:
-            delta = getattr(own, "delta", 0.0) if at["delta"] is None else at["delta"]
-            rng, record["epsilon"] = np.random.default_rng([seed, 6]), getattr(own, "epsilon", None)
-            bound = measured_epsilon(
-                own, cluster_size=cluster_size, trials=trials, rng=rng, delta=delta, confidence=at["confidence"]
-            )
-            record |= {name: getattr(bound, name) for name in ("epsilon_lower", "confidence", "delta")}
+    size, trials, seed, confidence = cluster.size, cluster.trials, cluster.seed, cluster.confidence
+    rows = max(2, min(2_000, audits.SHOWN_LABELS // size))
+    checked = contract.check(own, cluster_size=size, seed=seed, trials=min(trials, 100_000), rows=rows)
+    record: dict[str, Any] = {"conformance": {}, "threshold": SIGNIFICANCE, "failed": [], "verdict": "pass"}
+    if "outputs" in checked.broken:  # nothing can be counted
+        record |= {"epsilon_lower": 0.0, "confidence": confidence, "delta": cluster.delta or 0.0}
+    elif own_mechanism.flips(own):
+        record |= cluster.of_resampling(own, claimed)[1]
+    else:
+        delta = getattr(own, "delta", 0.0) if cluster.delta is None else cluster.delta
+        rng = np.random.default_rng([seed, 6])
+        bound = measured_epsilon(own, cluster_size=size, trials=trials, rng=rng, delta=delta, confidence=confidence)
+        record |= {**asdict(bound), "epsilon": getattr(own, "epsilon", None)}
     if checked.broken:
         record |= {"verdict": "fail", "failed": sorted({*record["failed"], *checked.broken})}
-    return _audited({**record, "contract": checked.clauses, "claim": kinds.CLAIMED.format(code.name)})
+    return record | {"contract": checked.clauses, "claim": kinds.CLAIMED.format(code.name)}
 
 
-def _audited(record: dict[str, Any]) -> AuditResult:
+def _result(record: dict[str, Any]) -> AuditResult:
     wanted = {name: record[name] for name in AuditResult.__dataclass_fields__ if name in record}
     return AuditResult(**{**wanted, "failed": tuple(record["failed"])})

@@ -20,11 +20,7 @@ from p2p_labeldp.experiment import suggested_clusters
 def chosen_data(
     X: Any, y: npt.ArrayLike | None, data: str | None, classes: Sequence[Any] | None, overrides: Sequence[str] = ()
 ) -> tuple[Config, UserTable | None]:
-    """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``.
-
-    Raises:
-        ConfigurationError: Both arrays and ``data`` are given, or neither, or the data are invalid.
-    """
+    """Returns the configuration named by ``data``, or a default one with the table of ``X`` and ``y``."""
     if (data is None) == (X is None) or (X is None) != (y is None):
         raise ConfigurationError("give both X and y, or the argument data instead", field="X, y")
     if data is not None:

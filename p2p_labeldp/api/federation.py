@@ -4,25 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from p2p_labeldp import config as configs
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, NoisySteps, PureRelease, UpdateRounds
 from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import overrides_of, own_errors
-from p2p_labeldp.api.frames import Tabular, frame_of
+from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.updates import experiment
 from p2p_labeldp.updates.mechanisms.masked_average import GRID
 from p2p_labeldp.updates.result import FederatedResult
 
-if TYPE_CHECKING:
-    import pandas as pd
-
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Federated(Tabular):
-    """Result of rounds of private updates.
+    """Result of rounds of private updates. ``frame()`` has a row for each adversary.
 
     Args:
         result: Accuracy and guarantees, as the command prints them.
@@ -35,12 +32,11 @@ class Federated(Tabular):
     accountant: Accountant
     warnings: tuple[str, ...]
 
-    def frame(self) -> pd.DataFrame:
-        """Returns a data frame with a row for each adversary."""
+    def _rows(self) -> list[dict[str, Any]]:
         central, local = self.result.central, self.result.local
         models = {"epsilon": central.epsilon, "delta": central.delta, "method": central.method}
         learner = models if local is None else {"epsilon": local.epsilon, "delta": 0.0, "method": "sum of the reports"}
-        return frame_of([{"view": "models", **models}, {"view": "learner", **learner}])
+        return [{"view": "models", **models}, {"view": "learner", **learner}]
 
     def __repr__(self) -> str:
         central, local, accuracy = self.result.central, self.result.local or self.result.central, self.result.accuracy

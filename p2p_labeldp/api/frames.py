@@ -18,11 +18,7 @@ if TYPE_CHECKING:
 
 
 def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
-    """Returns a frame with a row for each mapping.
-
-    Raises:
-        ConfigurationError: pandas is not installed.
-    """
+    """Returns a frame with a row for each mapping. Without pandas, it raises ``ConfigurationError``."""
     try:
         import pandas as pd
     except ImportError as exc:
@@ -31,12 +27,15 @@ def frame_of(rows: Iterable[Mapping[str, Any]]) -> pd.DataFrame:
 
 
 class Tabular:
-    """A result that a notebook shows as a table. Each subclass defines ``frame``."""
+    """A result that a notebook shows as a table. Each subclass defines ``_rows``."""
 
     __slots__ = ()
 
     def frame(self) -> pd.DataFrame:
         """Returns the result as a pandas data frame."""
+        return frame_of(self._rows())
+
+    def _rows(self) -> Iterable[Mapping[str, Any]]:
         raise NotImplementedError  # abstract; each subclass has its own columns
 
     def _repr_html_(self) -> str | None:
@@ -48,11 +47,7 @@ class Tabular:
 
 
 def feature_matrix(X: Any, reading: TableReading | None) -> npt.NDArray[np.float64]:
-    """Converts ``X`` to an array. A data frame is read like the training frame; columns are found by name.
-
-    Raises:
-        ConfigurationError: A column is missing, or a value is not understood.
-    """
+    """Converts ``X`` to an array. A data frame is read like the training frame; columns are found by name."""
     if reading is not None and hasattr(X, "columns"):
         columns = {str(column): column for column in X.columns}
         encoded = columns.keys() >= set(reading.features) and any(one.name not in columns for one in reading.columns)

@@ -9,7 +9,7 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
 import msgspec
 import numpy.typing as npt
@@ -23,20 +23,18 @@ from p2p_labeldp.api.accountant import Accountant
 from p2p_labeldp.api.arguments import Default, overrides_of, own_errors
 from p2p_labeldp.api.chosen_data import chosen_data, with_settings
 from p2p_labeldp.api.comparing import Comparison
-from p2p_labeldp.api.frames import Tabular, frame_of
+from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.api.measuring import MeasureSettings, Row, result_files, saved_rows
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
+from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import PEERS
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.experiment import own_table
 from p2p_labeldp.reports.rounding import digits_up, places_up
-
-if TYPE_CHECKING:
-    import pandas as pd
 
 SIZES = (8, 16, 32, 64, 128)
 DEFAULT_COALITION = (1,)
@@ -45,7 +43,7 @@ _TRIALS = Default(20_000)
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class AccountResult(Tabular):
-    """Guarantees of one cluster.
+    """Guarantees of one cluster. ``frame()`` has a row for each adversary.
 
     Args:
         guarantees: One for each adversary, the learner alone first.
@@ -65,9 +63,8 @@ class AccountResult(Tabular):
         """Delta of the guarantee against the learner alone."""
         return self.guarantees[0].delta
 
-    def frame(self) -> pd.DataFrame:
-        """Returns a data frame with a row for each adversary."""
-        return frame_of(asdict(guarantee) for guarantee in self.guarantees)
+    def _rows(self) -> list[dict[str, Any]]:
+        return [asdict(guarantee) for guarantee in self.guarantees]
 
     def __repr__(self) -> str:
         others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])
@@ -79,7 +76,7 @@ class AccountResult(Tabular):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlanResult(Tabular):
-    """Smallest flip probability for one or more targets.
+    """Smallest flip probability for one or more targets. ``frame()`` has one row.
 
     Args:
         flip_probability: Probability that a member flips its label.
@@ -98,14 +95,13 @@ class PlanResult(Tabular):
     binding: str
     holding_minimum: int | None
 
-    def frame(self) -> pd.DataFrame:
-        """Returns the plan as a data frame with one row."""
-        return frame_of([asdict(self)])
+    def _rows(self) -> list[dict[str, Any]]:
+        return [asdict(self)]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class MeasureResult(Tabular):
-    """Guarantees, measured epsilons and accuracy for several cluster sizes.
+    """Guarantees, measured epsilons and accuracy for several cluster sizes. ``frame()`` has a row for each.
 
     Args:
         rows: One for each size, in the order of the sizes that were given.
@@ -113,9 +109,8 @@ class MeasureResult(Tabular):
 
     rows: tuple[Row, ...]
 
-    def frame(self) -> pd.DataFrame:
-        """Returns a data frame with a row for each size."""
-        return frame_of(msgspec.structs.asdict(row) for row in self.rows)
+    def _rows(self) -> list[dict[str, Any]]:
+        return [msgspec.structs.asdict(row) for row in self.rows]
 
     def figure(self) -> Any:
         """Returns the Matplotlib figure that the command ``measure`` saves."""
@@ -272,8 +267,7 @@ def measure(
     """
     if out is not None and (X is not None or not isinstance(mechanism, str | None)):
         raise ConfigurationError("given, but saved rows cannot tell arrays or objects apart; leave it out", field="out")
-    if peers is not None and engine == "population":
-        raise ConfigurationError(f"{peers} given; it needs the engine 'virtual' or 'processes'", field="peers")
+    engine_table.check_peers(engine, peers)
     named = None if X is not None and data == "breast-cancer" else data
     config, table = chosen_data(X, y, named, None, overrides_of(settings))
     if flip_probability is not None or epsilon is not None:
@@ -282,7 +276,7 @@ def measure(
     question = MeasureSettings(
         config=config,
         table=table,
-        trials=None if trials is _TRIALS and engine != "population" else int(trials),
+        trials=None if trials is _TRIALS and engine_table.named(engine).has_peers else int(trials),
         seed=seed,
         confidence=confidence,
         steps=steps,

@@ -4,7 +4,8 @@ A mechanism with ``release`` (``LabelMechanism``) works everywhere. A class or f
 ``num_classes`` and ``epsilon``. A mechanism with ``sample`` (``auditing.mechanism``) can only be audited and measured.
 A class or function that creates one gets ``flip_probability`` if it has a parameter of this name.
 
-Loading runs the user's code. Only an argument may lead here, never the content of a file.
+Loading runs the user's code. Only an argument may lead here, never the content of a file. A missing file, module or
+object, and any failure of the user's code, is a ``ConfigurationError``.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -51,7 +52,7 @@ class Code:
 
     @classmethod
     def of(cls, given: Any) -> Code:
-        """Reads the code. Raises ``ConfigurationError`` if there is no such file or module."""
+        """Reads the code."""
         if isinstance(given, Code):
             return given
         if not isinstance(given, str):
@@ -107,28 +108,24 @@ class Code:
             known = inspect.signature(maker).parameters
             return maker(**{key: value for key, value in offered.items() if key in known and value is not None})
 
-    def create(self, *, num_classes: int, epsilon: float) -> _Claimed:
-        """Returns the mechanism with ``release``, whose attributes are checked and read only once."""
-        own = self.made(num_classes=num_classes, epsilon=epsilon)
-        with blaming(self):
-            if (classes := getattr(own, "num_classes", num_classes)) != num_classes:
-                raise ConfigurationError(f"{self} has {classes} classes, but {num_classes} are needed", field=FIELD)
-            if getattr(own, "delta", 0):
-                raise ConfigurationError(f"{self} states a delta; its epsilon must hold at delta 0", field=FIELD)
-            stated: Any = getattr(own, "epsilon", None)
-            check_number(stated, f"{self.name}.epsilon", above=0)
-            return _Claimed(self, own, num_classes, float(stated), bool(getattr(own, "needs_curator", True)))
 
-
-@dataclass(frozen=True, slots=True)
 class _Claimed:
-    """The ``LabelMechanism`` around a user's. Only checked labels come out, because no audit sees anything else."""
+    """The ``LabelMechanism`` around a user's, whose attributes are checked and read only once.
 
-    code: Code
-    own: Any
-    num_classes: int
-    epsilon: float
-    needs_curator: bool
+    Only checked labels come out, because no audit sees anything else.
+    """
+
+    def __init__(self, code: Code, *, num_classes: int, epsilon: float) -> None:
+        self.code, self.num_classes = code, num_classes
+        self.own = own = code.made(num_classes=num_classes, epsilon=epsilon)
+        with blaming(code):
+            if (classes := getattr(own, "num_classes", num_classes)) != num_classes:
+                raise ConfigurationError(f"{code} has {classes} classes, but {num_classes} are needed", field=FIELD)
+            if getattr(own, "delta", 0):
+                raise ConfigurationError(f"{code} states a delta; its epsilon must hold at delta 0", field=FIELD)
+            stated: Any = getattr(own, "epsilon", None)
+            self.epsilon = check_number(stated, f"{code.name}.epsilon", above=0)
+            self.needs_curator = bool(getattr(own, "needs_curator", True))
 
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:
         with blaming(self.code):
@@ -144,12 +141,8 @@ class _Claimed:
 
 
 def kind_of(given: Any) -> Kind:
-    """Returns the ``Kind`` of a key of the table. Everything else is a user's mechanism, which must have ``release``.
-
-    Raises:
-        ConfigurationError: No such key, file, module or object, code that fails, or an object without ``release``.
-    """
-    if isinstance(given, str) and ":" not in given:
+    """Returns the ``Kind`` of a key of the table. Anything else is a user's mechanism, which must have ``release``."""
+    if _is_key(given):
         with renaming_field({"mechanism.kind": FIELD}):
             return kinds.named(given)
     code = Code.of(given)
@@ -164,34 +157,25 @@ def kind_of(given: Any) -> Kind:
         trusted="a curator",
         against="everybody but the curator",
         releases="noisy labels; trained without a corrected loss",
-        create=code.create,
+        create=partial(_Claimed, code),
         explanation=f"the mechanism is {code.name} (digest of its source: {code.digest}); its labels can be true ones",
         order=80,
     )
 
 
-def audited(given: Any) -> Kind | Code:
-    """Returns the ``Kind`` of the mechanism to audit, or the ``Code`` of a user's mechanism with ``sample``."""
-    if not isinstance(given, str) or ":" in given:
-        code = given = Code.of(given)
-        if hasattr(code.found, "sample") or not code.releases:
-            return code
-    kind = kind_of(given)
+def audited(given: Any) -> tuple[Kind | None, Code | None]:
+    """Returns the ``Kind`` of a mechanism to audit, unless it has ``sample``, and its ``Code`` if it is a user's."""
+    code = None if _is_key(given) else Code.of(given)
+    if code is not None and (hasattr(code.found, "sample") or not code.releases):
+        return None, code
+    kind = kind_of(code or given)
     if kind.create is None and kind.key != kinds.RESAMPLING:
         raise ConfigurationError(f"{kind.key!r} given; it needs features, which an audit does not have", field=FIELD)
-    return kind
+    return kind, code
 
 
 def load(reference: str | Code, *, flip_probability: float | None = None) -> Mechanism:
-    """Returns the mechanism with ``sample`` that ``reference`` names.
-
-    Args:
-        reference: ``module:object`` or ``file.py:object``.
-        flip_probability: Passed to the class or function; None leaves its default.
-
-    Raises:
-        ConfigurationError: No such file, module or object, code that fails, or an object that is not a mechanism.
-    """
+    """Returns a user's mechanism with ``sample``. Without a ``flip_probability``, it keeps its own default."""
     code = Code.of(reference)
     mechanism = code.made(flip_probability=flip_probability)
     if not isinstance(mechanism, Mechanism):
@@ -201,11 +185,7 @@ def load(reference: str | Code, *, flip_probability: float | None = None) -> Mec
 
 
 def load_flipping(reference: str | Code, *, flip_probability: float | None = None) -> Mechanism:
-    """Loads a user's mechanism to measure as resampling. It must have two classes and a ``flip_probability``.
-
-    Raises:
-        ConfigurationError: It cannot be loaded, or is another kind of mechanism.
-    """
+    """Loads a user's mechanism to measure as resampling. It must have two classes and a ``flip_probability``."""
     mechanism = load(reference, flip_probability=flip_probability)
     if not flips(mechanism):
         raise ConfigurationError(
@@ -228,11 +208,7 @@ def fingerprint(reference: str | Code) -> str:
 
 @contextmanager
 def blaming(reference: str | Code) -> Iterator[None]:
-    """Turns an exception of the user's code into one line with its location.
-
-    Raises:
-        ConfigurationError: The user's code raised an exception.
-    """
+    """Turns an exception of the user's code into a ``ConfigurationError`` of one line, with its location."""
     try:
         yield
     except LabelDPError:
@@ -241,6 +217,10 @@ def blaming(reference: str | Code) -> Iterator[None]:
         frames = traceback.extract_tb(exc.__traceback__)
         place = f"{Path(frames[-1].filename).name}, line {frames[-1].lineno}"
         raise ConfigurationError(f"{reference} raised {_line(exc)} ({place})", field=FIELD) from exc
+
+
+def _is_key(given: Any) -> bool:
+    return isinstance(given, str) and ":" not in given
 
 
 @cache

@@ -23,20 +23,21 @@ from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.ledger.releases import MaskedSums, PureRelease
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.api import array_warnings, own_mechanism
-from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.data import clustering
 from p2p_labeldp.data.labels import MAX_CLASSES
 from p2p_labeldp.engines import population
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import PUBLIC_SEED, central_release, suggested_clusters
+from p2p_labeldp.experiment import PUBLIC_SEED, central_release
+from p2p_labeldp.experiment.suggested_clusters import count_for
 from p2p_labeldp.mechanisms import kinds, no_privacy
+from p2p_labeldp.mechanisms.kinds import RESAMPLING
 from p2p_labeldp.results import central_mechanisms
 
 Ids: TypeAlias = npt.NDArray[np.int64]
 Floats: TypeAlias = npt.NDArray[np.float64]
-RESAMPLING = central_mechanisms.RESAMPLING
 MECHANISMS = tuple(key for key in kinds.table() if key != no_privacy.KIND.key)
 
 
@@ -77,11 +78,7 @@ class ReleasedLabels:
         The scorer corrects the measured accuracy for the flips, so a score can exceed 1 by chance. It does not correct
         for the exchange of labels within a cluster, so it tends to be below the accuracy on true labels.
 
-        Args:
-            metric: Name of the metric. Only ``accuracy`` is supported.
-
-        Raises:
-            ConfigurationError: The metric is unknown, or the labels have no flip probability or are pure noise.
+        The only ``metric`` is ``accuracy``. The labels must have a flip probability, and must not be pure noise.
         """
         if metric != "accuracy":
             raise ConfigurationError(f"{metric!r} given; it must be 'accuracy'", field="metric")
@@ -157,9 +154,7 @@ def release_labels(
     if groups is None:
         least = min(check_count(minimum_size, "minimum_size"), labels.size)
         if clusters is None:
-            clusters = suggested_clusters.count_for(
-                labels.size, least, len(values), kind=kind.key, target_epsilon=epsilon
-            )
+            clusters = count_for(labels.size, least, len(values), kind=kind.key, target_epsilon=epsilon)
         cluster = _clustered(_features(X, labels.size), clusters, least, seed)
     else:
         cluster = _one_each("groups", _distinct(groups, "groups")[1], labels.size)
@@ -173,7 +168,8 @@ def release_labels(
     if kind.key == RESAMPLING:
         plans = planning.plan_rosters(sizes, epsilon, tolerated_loss, num_classes=len(values))
         flips = [plan.flip_probability for plan in plans]
-        release = _round(sizes, flips, epsilon, len(values))
+        members = (Members(size=size, flip_probability=flip) for size, flip in zip(sizes, flips, strict=True))
+        release = LabelRounds(clusters=distinct_clusters(members), num_classes=len(values), target_epsilon=epsilon)
         account.record(release, peers=peers, seeded=seed is not None)
         released = population.play(labels, cluster, flips, seed=seed, num_classes=len(values)).reports.astype(np.int64)
     else:
@@ -260,13 +256,6 @@ def _clustered(features: Floats, count: int, least: int, seed: int | None) -> Id
     with renaming_field({"clusters.count": "clusters", "features": "X"}):
         fitted = clustering.fit(features, count=count, minimum_size=least, seed=PUBLIC_SEED if seed is None else seed)
     return fitted.assign(features)
-
-
-def _round(sizes: list[int], flips: list[float], epsilon: float, num_classes: int) -> LabelRounds:
-    """Describes a round in which all members answer, for an accountant."""
-    clusters = {Members(size=size, flip_probability=flip) for size, flip in zip(sizes, flips, strict=True)}
-    in_order = tuple(sorted(clusters, key=lambda members: members.size))
-    return LabelRounds(clusters=in_order, num_classes=num_classes, target_epsilon=epsilon)
 
 
 def _one_each(name: str, given: Any, rows: int) -> Any:

@@ -7,7 +7,6 @@ from typing import TypeAlias
 
 import numpy as np
 
-from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError
 
 Seed: TypeAlias = int | np.random.Generator | np.random.RandomState | None
@@ -15,11 +14,7 @@ Seed: TypeAlias = int | np.random.Generator | np.random.RandomState | None
 
 
 def seed_of(given: Seed, field: str = "seed") -> int | None:
-    """Returns the seed as an integer, drawing one if a generator is given. None stays None.
-
-    Raises:
-        ConfigurationError: The value has another type or is out of range.
-    """
+    """Returns the seed as an integer, drawing one if a generator is given. None stays None."""
     if isinstance(given, np.random.Generator):
         return int(given.integers(2**63))
     if isinstance(given, np.random.RandomState):
@@ -27,7 +22,7 @@ def seed_of(given: Seed, field: str = "seed") -> int | None:
     if given is None:
         return None
     if isinstance(given, Integral) and not isinstance(given, bool) and 0 <= given < 2**64:
-        return randomness.check_seed(int(given))
+        return int(given)
     raise ConfigurationError(
         f"{given!r} given; it must be a whole number from 0 to 2^64 - 1, a NumPy generator or None", field=field
     )

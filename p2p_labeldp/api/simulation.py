@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 import msgspec
 import numpy as np
@@ -14,10 +14,10 @@ from p2p_labeldp import experiment
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.api import array_warnings, own_mechanism
-from p2p_labeldp.api.accountant import Accountant
+from p2p_labeldp.api.accountant import Accountant, distinct_clusters
 from p2p_labeldp.api.arguments import conditions_of, in_python, own_errors
 from p2p_labeldp.api.chosen_data import chosen_data, with_settings
-from p2p_labeldp.api.frames import Tabular, feature_matrix, frame_of
+from p2p_labeldp.api.frames import Tabular, feature_matrix
 from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import TableReading
@@ -30,16 +30,13 @@ from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import central_mechanisms
 from p2p_labeldp.results.result import NoisyReports, Result, ViewResult
 
-if TYPE_CHECKING:
-    import pandas as pd
-
 Engine: TypeAlias = Literal["population", "virtual", "processes"]
 Predictions: TypeAlias = Literal["text", "as given"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False, repr=False)
 class Simulated(Tabular):
-    """Result of ``simulate``: the round's guarantees, its noisy reports, and the model trained on them.
+    """Result of ``simulate``: guarantees, noisy reports and their model. ``frame()`` has a row for each cluster.
 
     Args:
         result: The summary: outcomes, clusters, guarantees, accuracy and notes.
@@ -107,9 +104,8 @@ class Simulated(Tabular):
             raise ConfigurationError(f"{len(true)} labels given for {len(predicted)} rows", field="y")
         return float(np.mean(np.array(true) == np.array(predicted)))
 
-    def frame(self) -> pd.DataFrame:
-        """Returns a data frame with a row for each cluster."""
-        return frame_of(msgspec.structs.asdict(cluster) for cluster in self.result.clusters)
+    def _rows(self) -> list[dict[str, Any]]:
+        return [msgspec.structs.asdict(cluster) for cluster in self.result.clusters]
 
     def __repr__(self) -> str:
         reported, sizes = self.result.outcomes.get("reported", 0), [cluster.size for cluster in self.result.clusters]
@@ -233,7 +229,7 @@ def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant |
             for roster in run.basis.rosters
         }
         release = LabelRounds(
-            clusters=tuple(sorted(clusters, key=lambda members: members.size)),
+            clusters=distinct_clusters(clusters),
             num_classes=run.basis.num_classes,
             exchange=run.config.exchange.kind,
             target_epsilon=run.config.mechanism.target_epsilon,

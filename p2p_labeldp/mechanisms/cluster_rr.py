@@ -25,7 +25,7 @@ import random
 from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from typing import Any
+from typing import Any, ClassVar
 
 import numpy as np
 
@@ -58,9 +58,6 @@ class ClusterRR:
         redraw_probability: Probability lambda that a label is replaced by a random draw, above 0 and at most 1.
         correction: Strength beta with which the learner's loss corrects for redrawing: 0 to lambda, and below 1.
         single_count: Whether only one count gets noise; possible for K = 2.
-
-    Raises:
-        ConfigurationError: A parameter is out of range.
     """
 
     num_classes: int
@@ -69,6 +66,7 @@ class ClusterRR:
     redraw_probability: float
     correction: float = 0.0
     single_count: bool = False
+    needs_curator: ClassVar[bool] = True  # the mechanism counts true labels
 
     def __post_init__(self) -> None:
         check_classes(self.num_classes)
@@ -145,11 +143,6 @@ class ClusterRR:
     def epsilon(self) -> float:
         """Upper bound on epsilon at delta = 0, even if the adversary knows all other labels."""
         return self.epsilon_noise + self.epsilon_redraw
-
-    @property
-    def needs_curator(self) -> bool:
-        """True: the mechanism counts true labels."""
-        return True
 
     def distribution(self, counts: Sequence[int], rng: random.Random) -> Distribution:
         """Returns a cluster's noisy label distribution q: adds noise to its counts and applies the probability floor.

@@ -21,6 +21,7 @@ from p2p_labeldp.errors import ConfigurationError
 
 Labels = npt.NDArray[np.integer[Any]]
 Words = npt.NDArray[np.uint64]
+Members = npt.NDArray[np.intp]
 
 
 @runtime_checkable
@@ -35,9 +36,6 @@ class LocalRandomizer(Protocol):
     def randomize(self, labels: Labels, words: Words) -> Labels:
         """Returns noisy labels in the shape of ``labels``. ``words`` has one random 64-bit integer per label."""
         ...
-
-
-Members = npt.NDArray[np.intp]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)

@@ -7,8 +7,7 @@ classes only the second class is counted; the first count is the cluster's publi
 
 A *group* is a set of members whose noise shares are added up. Without ``one_group`` each cluster is a group. With it,
 all clusters are one, and each member adds a share to the counts of all clusters. Malicious peers choose their cluster
-by stating features, so together they could nearly fill a small cluster. In one group they remain a small
-share.
+by stating features, so together they could nearly fill a small cluster. In one group they remain a small share.
 
 ``release`` computes the sums directly, because the masks do not change them. ``protocol.summing`` has the protocol.
 """
@@ -20,7 +19,7 @@ import random
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from typing import Any
+from typing import Any, ClassVar
 
 import numpy as np
 import numpy.typing as npt
@@ -91,12 +90,7 @@ class Group:
         return (self.size + self.colluders) // 2 + 1
 
     def for_peers(self) -> Group:
-        """Checks that the network protocol for masked sums can run with this group, and returns the group.
-
-        Raises:
-            ConfigurationError: The group is too large, or the members that are certain to be summed are fewer than the
-                quorum.
-        """
+        """Checks that the network protocol for masked sums can run with this group, and returns the group."""
         if self.size > MAX_GROUP:
             raise ConfigurationError(
                 f"a group has {self.size} members, but a masked sum allows at most {MAX_GROUP} peers; use smaller "
@@ -129,6 +123,7 @@ class MaskedCounts:
     tolerated_loss: float = LOSS
     colluding_share: float = COLLUDING
     one_group: bool | None = None
+    needs_curator: ClassVar[bool] = False  # no party sees a label or a count without noise
 
     def __post_init__(self) -> None:
         check_classes(self.num_classes)
@@ -172,11 +167,6 @@ class MaskedCounts:
         """Epsilon at delta = 0 against the learner with the malicious members that the noise allows for."""
         return self.changed_counts / float(self.noise_scale)
 
-    @property
-    def needs_curator(self) -> bool:
-        """False: no party sees a label or a count without noise."""
-        return False
-
     def is_one_group(self, peers: int) -> bool:
         """Returns whether this many peers compute one masked sum together, instead of one per cluster."""
         return peers <= MAX_GROUP if self.one_group is None else self.one_group
@@ -206,12 +196,8 @@ class MaskedCounts:
     ) -> Released:
         """Releases noisy class counts, and for each member a label drawn from the noisy counts of its cluster.
 
-        Args:
-            labels: True labels, shape (n,).
-            clusters: Public cluster of each label, shape (n,), 0 to count - 1.
-            count: Number of clusters, including empty ones.
-            rng: Seeds the noise if ``words`` is None. A ``SystemRandom`` gives unseeded noise instead.
-            words: Source of random integers for the noise, with which all engines draw the same noise.
+        The first arguments are those of ``LabelMechanism``. With ``words``, all engines draw the same noise. Otherwise
+        ``rng`` seeds the noise, and a ``SystemRandom`` leaves it unseeded.
         """
         by_cluster = list(members_of(labels, clusters, num_classes=self.num_classes, count=count))
         sizes = np.array([len(members) for members in by_cluster], dtype=np.int64)

@@ -68,11 +68,7 @@ class MaskedFeatureSums:
         check_gaussian_sum(members=self.group.size, largest=GRID, variance=self.share_variance)
 
     def numbers(self, features: int) -> int:
-        """Returns the length of the vector that each member adds to the sum, for this number of features.
-
-        Raises:
-            ConfigurationError: The length exceeds ``MAX_NUMBERS``.
-        """
+        """Returns the length of the vector that each member adds to the sum. It must not exceed ``MAX_NUMBERS``."""
         numbers = (features + 1) * (1 if self.num_classes == 2 else self.num_classes)
         if numbers > MAX_NUMBERS:
             raise ConfigurationError(

@@ -16,14 +16,12 @@ from p2p_labeldp.mechanisms.randomized_response import check_classes
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NoPrivacy:
-    """Mechanism without privacy.
-
-    Args:
-        num_classes: Number of classes, K, from 2 to 256.
-    """
+    """Mechanism without privacy, for 2 to 256 classes."""
 
     num_classes: int
+    epsilon: ClassVar[float] = math.inf
     flip_probability: ClassVar[float] = 0.0
+    needs_curator: ClassVar[bool] = False  # every recipient sees the true labels
 
     def __post_init__(self) -> None:
         check_classes(self.num_classes)
@@ -32,16 +30,6 @@ class NoPrivacy:
     def calibrated(cls, *, num_classes: int, epsilon: float) -> NoPrivacy:
         """Returns the mechanism, which meets no target ``epsilon``."""
         return cls(num_classes=num_classes)
-
-    @property
-    def epsilon(self) -> float:
-        """Infinity, because the true labels are released."""
-        return math.inf
-
-    @property
-    def needs_curator(self) -> bool:
-        """False: every recipient sees the true labels."""
-        return False
 
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:
         """Releases the labels; see ``LabelMechanism``."""

@@ -29,11 +29,7 @@ LARGEST_SUM = 2**62
 
 @dataclass(frozen=True, slots=True)
 class NoiseGrid:
-    """The public grid on which values are released, for noise with a given standard deviation.
-
-    Args:
-        standard_deviation: Standard deviation of the noise on each coordinate, above 0.
-    """
+    """The public grid on which values are released, for noise with this standard deviation on each coordinate."""
 
     standard_deviation: float
 
@@ -46,10 +42,7 @@ class NoiseGrid:
         return math.nextafter(math.ldexp(self.standard_deviation, -SCALE_BITS), math.inf)
 
     def to_grid(self, values: Vector) -> Integers:
-        """Rounds values to the grid, towards zero.
-
-        Returns:
-            Each value as a whole number of grid steps. Rounding never increases an absolute value.
+        """Returns each value as a whole number of grid steps, rounded towards zero, so no absolute value grows.
 
         Raises:
             ConfigurationError: A value is NaN, infinite, or 2^62 steps or more.

@@ -29,6 +29,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.discrete_laplace import check_scale
+from p2p_labeldp.mechanisms.interface import Words
 from p2p_labeldp.randomness import ShareWords
 
 WORD_BITS = 64
@@ -38,8 +39,6 @@ DIGITS = 60
 DIGITS_A_WORD = 20  # extra decimal digits for each further 64-bit word
 MAX_SCALE = 10_000
 """Largest noise scale. Its table has some 350,000 thresholds."""
-
-Words = npt.NDArray[np.uint64]
 
 
 class ExactDistribution(ABC):
@@ -104,9 +103,6 @@ class Polya(ExactDistribution):
         scale: Scale of the discrete Laplace noise that the noise shares add up to.
         shares: Number of shares that make up the whole noise. Each is the difference of two Polya variables.
         bits: Number of bits in each random integer.
-
-    Raises:
-        ConfigurationError: A parameter is out of range.
     """
 
     def __init__(self, *, scale: Fraction, shares: int, bits: int = WORD_BITS) -> None:

@@ -21,11 +21,7 @@ Distribution = tuple[Fraction, ...]
 
 
 def floor_of(floor: float | Fraction, num_classes: int) -> Fraction:
-    """Checks a minimum class probability and converts it to a fraction, so that 0.1 is exactly a tenth.
-
-    Raises:
-        ConfigurationError: ``floor`` is NaN, negative, or above 1/``num_classes``.
-    """
+    """Checks a minimum class probability and converts it to a fraction, so that 0.1 is exactly a tenth."""
     most = Fraction(1, num_classes) if isinstance(floor, Fraction) else 1 / num_classes
     if isinstance(floor, bool) or not 0 <= floor <= most:  # NaN compares false
         raise ConfigurationError(

@@ -15,17 +15,15 @@ sees the output, the mechanism is ln((1 - f)(K - 1)/f)-label differentially priv
 from __future__ import annotations
 
 import math
-from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.interface import Labels, Words
 
 WORDS = 1 << 64
 MIN_CLASSES, MAX_CLASSES = 2, 256
-
-Labels = npt.NDArray[np.integer[Any]]
 
 
 def check_classes(num_classes: int) -> int:
@@ -46,11 +44,7 @@ def largest_flip(num_classes: int = 2) -> float:
 
 
 def check_flip_probability(flip_probability: float, num_classes: int = 2) -> float:
-    """Returns ``flip_probability`` as a float if it is in [0, (K - 1)/K].
-
-    Raises:
-        ConfigurationError: The value is NaN, infinite, a bool, or out of range.
-    """
+    """Returns ``flip_probability`` as a float if it is in [0, (K - 1)/K]."""
     largest = largest_flip(num_classes)
     if isinstance(flip_probability, bool) or not 0 <= flip_probability <= largest:  # NaN compares false
         raise ConfigurationError(
@@ -90,7 +84,7 @@ def flip(label: int, word: int, threshold: int, num_classes: int = 2) -> int:
     return other + (other >= label)
 
 
-def flip_all(labels: Labels, words: npt.NDArray[np.uint64], threshold: int, num_classes: int = 2) -> Labels:
+def flip_all(labels: Labels, words: Words, threshold: int, num_classes: int = 2) -> Labels:
     """Flips the labels of many peers at once, with the same results as ``flip``.
 
     Args:

@@ -22,9 +22,7 @@ import numpy.typing as npt
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.interface import Labels, Words
 from p2p_labeldp.mechanisms.probability_floor import Distribution
-from p2p_labeldp.mechanisms.randomized_response import check_classes
-
-WORDS = 1 << 64
+from p2p_labeldp.mechanisms.randomized_response import WORDS, check_classes
 
 
 def check_redraw(redraw_probability: float) -> float:
@@ -64,9 +62,6 @@ class Redraw:
     Args:
         redraw_probability: Probability that a label is replaced, above 0 and at most 1.
         distribution: Probability of each class in a draw, as fractions that sum to exactly 1.
-
-    Raises:
-        ConfigurationError: A probability is out of range.
     """
 
     redraw_probability: float

@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms.interface import Words
 from p2p_labeldp.mechanisms.kinds import Kind
 
 MAX_SIZE = 1 << 32  # mate_indices multiplies 32-bit halves
@@ -23,34 +24,28 @@ INDEX_BIAS = 2.0**-64  # total variation distance from uniform, for each draw an
 
 
 def mate_index(word: int, size: int) -> int:
-    """Returns the index of the member whose flipped label is requested; it can be the peer itself.
+    """Returns the index, from 0, of the member whose flipped label is requested; it can be the peer itself.
 
     Args:
         word: 64 uniformly random bits that are used for nothing else.
         size: Members of the cluster, 1 to 2^32 - 1.
-
-    Returns:
-        An index from 0 to size - 1.
     """
     if not 1 <= size < MAX_SIZE:
         raise ConfigurationError(f"{size} given; it must be from 1 to 2^32 - 1", field="cluster size")
     return word * size >> 64
 
 
-def mate_indices(words: npt.NDArray[np.uint64], sizes: int | npt.NDArray[np.integer[Any]]) -> npt.NDArray[np.uint64]:
+def mate_indices(words: Words, sizes: int | npt.NDArray[np.integer[Any]]) -> Words:
     """Selects members for many peers at once, with the same results as ``mate_index``.
 
     Args:
-        words: One uniformly random uint64 for each peer, in any shape.
+        words: One uniformly random uint64 for each peer, in any shape. The indices have the same shape.
         sizes: Cluster size: one for all peers, or one for each.
-
-    Returns:
-        Indices in the shape of ``words``, uint64.
     """
     factor = np.asarray(sizes).astype(np.uint64)
     half = np.uint64(32)
     low = (words & np.uint64(0xFFFFFFFF)) * factor  # below 2^64, since size < 2^32
-    indices: npt.NDArray[np.uint64] = ((words >> half) * factor + (low >> half)) >> half
+    indices: Words = ((words >> half) * factor + (low >> half)) >> half
     return indices
 
 

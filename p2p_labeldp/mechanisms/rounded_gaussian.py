@@ -33,8 +33,9 @@ from functools import cache
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.mechanisms.interface import Words
+
 Integers = npt.NDArray[np.int64]
-Words = npt.NDArray[np.uint64]
 Doubles = npt.NDArray[np.float64]
 
 SCALE_BITS = 24
@@ -82,9 +83,6 @@ class RoundedGaussian:
         Args:
             count: Number of values.
             words: Returns the given number of uniformly random 64-bit words.
-
-        Returns:
-            The noise, shape (count,).
         """
         return self._draw(max(count, SMALLEST_DRAW), words)[:count]
 

@@ -27,8 +27,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.interface import Labels, Words
-from p2p_labeldp.mechanisms.randomized_response import check_classes
-from p2p_labeldp.mechanisms.redraw import WORDS
+from p2p_labeldp.mechanisms.randomized_response import WORDS, check_classes
 from p2p_labeldp.mechanisms.uniform_rr import check_level
 
 Prior = npt.NDArray[np.float64]
@@ -57,9 +56,6 @@ class RRWithPrior:
 
         Args:
             prior: Probability of each of the K classes; the sum must be within 1e-6 of 1.
-
-        Raises:
-            ConfigurationError: ``prior`` is not a distribution on the K labels.
         """
         p = np.asarray(prior, dtype=np.float64)
         if p.shape != (self.num_classes,) or not (p >= 0).all() or not abs(p.sum() - 1) <= 1e-6:

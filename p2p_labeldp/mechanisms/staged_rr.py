@@ -16,7 +16,7 @@ from __future__ import annotations
 import random
 from dataclasses import dataclass, field
 from fractions import Fraction
-from typing import Any
+from typing import Any, ClassVar
 
 import numpy as np
 import numpy.typing as npt
@@ -44,6 +44,7 @@ class OneStageRR:
 
     counts: ClusterRR
     told: RRWithPrior
+    needs_curator: ClassVar[bool] = True  # the mechanism counts true labels
 
     def __post_init__(self) -> None:
         if self.counts.num_classes != self.told.num_classes:
@@ -69,11 +70,6 @@ class OneStageRR:
     def epsilon(self) -> float:
         """Upper bound on epsilon at delta = 0."""
         return self.counts.epsilon_noise + self.told.epsilon
-
-    @property
-    def needs_curator(self) -> bool:
-        """True: the mechanism counts true labels."""
-        return True
 
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:
         """Releases noisy labels; see ``LabelMechanism``."""
@@ -111,6 +107,7 @@ class TwoStageRR:
     first_share: float = FIRST_SHARE
     _first: UniformRR = field(init=False, repr=False, compare=False)
     _second: RRWithPrior = field(init=False, repr=False, compare=False)
+    needs_curator: ClassVar[bool] = False  # each peer randomizes its own label, so no other party sees a true label
 
     def __post_init__(self) -> None:
         check_level(self.epsilon)
@@ -118,11 +115,6 @@ class TwoStageRR:
         first = UniformRR.calibrated(num_classes=self.num_classes, epsilon=self.epsilon)
         object.__setattr__(self, "_first", first)
         object.__setattr__(self, "_second", RRWithPrior(num_classes=self.num_classes, epsilon=self.epsilon))
-
-    @property
-    def needs_curator(self) -> bool:
-        """False: each peer randomizes its own label, so no other party sees a true label."""
-        return False
 
     def release(self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random) -> Released:
         """Releases noisy labels; see ``LabelMechanism``."""

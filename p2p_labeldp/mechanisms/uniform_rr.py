@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import random
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, ClassVar
 
 import numpy as np
 import numpy.typing as npt
@@ -46,6 +46,7 @@ class UniformRR:
     num_classes: int
     redraw_probability: float
     _redraw: Redraw = field(init=False, repr=False, compare=False)
+    needs_curator: ClassVar[bool] = False  # each peer applies the mechanism alone
 
     def __post_init__(self) -> None:
         check_classes(self.num_classes)
@@ -62,11 +63,6 @@ class UniformRR:
     def epsilon(self) -> float:
         """Upper bound on epsilon at delta = 0, against an adversary that knows which noisy label is whose."""
         return self._redraw.epsilon
-
-    @property
-    def needs_curator(self) -> bool:
-        """False: each peer applies the mechanism alone."""
-        return False
 
     @property
     def keep_probability(self) -> float:

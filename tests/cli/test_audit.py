@@ -118,13 +118,13 @@ def test_without_options_the_measured_epsilon_stands_beside_the_exact_one(capsys
 @pytest.mark.parametrize(
     ("more", "line"),
     [
-        (["--cluster-size", "0"], "--cluster-size: 0 given; it must be from 1 to 20000"),
+        (["--cluster-size", "0"], "--cluster-size: 0 given; it must be an integer from 1 to 20000"),
         (["--cluster-size", "1"], "--delta: missing; 1/s^2 would be 1"),
         (["--cluster-size", "1000000"], "--cluster-size: 1000000 given"),
         (["--flip", "nan"], "--flip: nan given; it must be from 0 to 0.5"),
         (["--flip", "-1"], "--flip: -1.0 given"),
         (["--flip", "0.51"], "--flip: 0.51 given"),
-        (["--trials", "1"], "--trials: 1 given; it must be from 2 to 100000000"),
+        (["--trials", "1"], "--trials: 1 given; it must be an integer from 2 to 100000000"),
         (["--trials", "-5"], "--trials: -5 given"),
         (["--trials", "1000000000000"], "--trials: 1000000000000 given"),
         (["--steps", "5"], "--steps: 5 given; it must be at least 20000, or 0"),

@@ -121,9 +121,9 @@ def test_no_output_exceeds_the_guarantee_by_enumeration(counts, redraw, floor):
         table = {}
         for q, mass in found.items():
             channel = Redraw(redraw_probability=redraw, distribution=q).channel
-            for told in itertools.product((0, 1), repeat=size):
-                row = math.prod(channel[true, out] for true, out in zip(truth, told, strict=True))
-                table[q, told] = mass * row
+            for outputs in itertools.product((0, 1), repeat=size):
+                row = math.prod(channel[true, out] for true, out in zip(truth, outputs, strict=True))
+                table[q, outputs] = mass * row
         joint.append(table)
     assert set(joint[0]) == set(joint[1])
     losses = [
@@ -184,8 +184,8 @@ def test_an_absent_class_changes_neither_shape_nor_guarantee():
         assert released.distributions.shape == (6, 10)
         assert released.labels.shape == (100,)
         assert released.distributions.min() >= 0.02
-    told = built.release(few, clusters, count=6, rng=random.Random(1)).labels
-    assert set(told.tolist()) - set(few.tolist())  # absent classes are released too
+    outputs = built.release(few, clusters, count=6, rng=random.Random(1)).labels
+    assert set(outputs.tolist()) - set(few.tolist())  # absent classes are released too
 
 
 def test_empty_clusters_and_clusters_of_one_work():

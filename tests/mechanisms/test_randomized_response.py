@@ -38,9 +38,9 @@ def test_labels_keep_their_type_in_bulk():
     labels = np.zeros(4, dtype=np.uint8)
     words = np.array([0, 1, 2**63 + 2, 2**64 - 1], dtype=np.uint64)
     for num_classes in (2, 4):
-        told = rr.flip_all(labels, words, rr.flip_threshold(0.5, num_classes), num_classes)
-        assert told.dtype == np.uint8
-        assert told.tolist() == [1, 1, 0, 0]
+        noisy = rr.flip_all(labels, words, rr.flip_threshold(0.5, num_classes), num_classes)
+        assert noisy.dtype == np.uint8
+        assert noisy.tolist() == [1, 1, 0, 0]
 
 
 @pytest.mark.parametrize("num_classes", [2, 3, 7, 256])
@@ -50,14 +50,14 @@ def test_every_other_label_owns_the_same_number_of_words(num_classes):
     assert threshold == width * (num_classes - 1)
     assert 0.37 / (num_classes - 1) <= width / 2**64 <= 0.37 / (num_classes - 1) + 2**-60
     edges = [edge for j in range(num_classes - 1) for edge in (j * width, (j + 1) * width - 1)]
-    told = Counter(rr.flip(1, word, threshold, num_classes) for word in edges)
-    assert told == {label: 2 for label in range(num_classes) if label != 1}
+    noisy = Counter(rr.flip(1, word, threshold, num_classes) for word in edges)
+    assert noisy == {label: 2 for label in range(num_classes) if label != 1}
 
 
 def test_the_flip_rate_is_the_stated_one():
     words = randomness.bulk_label_words(5, 0, 400_000)[:, 0]
-    told = rr.flip_all(np.zeros(words.size, dtype=np.int64), words, rr.flip_threshold(0.1, 3), 3)
-    counts = np.bincount(told, minlength=3) / words.size
+    noisy = rr.flip_all(np.zeros(words.size, dtype=np.int64), words, rr.flip_threshold(0.1, 3), 3)
+    counts = np.bincount(noisy, minlength=3) / words.size
     # five standard deviations a side: fails by chance with probability below 1e-6
     assert np.abs(counts - [0.9, 0.05, 0.05]).max() < 5 * math.sqrt(0.09 / words.size)
 

@@ -28,12 +28,12 @@ PRIORS = [
 def test_the_choice_is_the_best_of_all_subsets(prior, epsilon):
     """Compares with every set of labels, not only with the most likely ones."""
 
-    def told(subset):
+    def kept(subset):
         return math.exp(epsilon) / (math.exp(epsilon) + len(subset) - 1) * sum(prior[label] for label in subset)
 
     every = [set(s) for k in (1, 2, 3) for s in itertools.combinations(range(3), k)]
     likely = set(RRWithPrior(num_classes=3, epsilon=epsilon).likely(prior).tolist())
-    assert told(likely) == pytest.approx(max(map(told, every)), rel=1e-12)
+    assert kept(likely) == pytest.approx(max(map(kept, every)), rel=1e-12)
 
 
 def test_the_number_of_labels_is_not_off_by_one():
@@ -61,9 +61,9 @@ def test_words_follow_the_channel(prior):
     mechanism, rows = RRWithPrior(num_classes=3, epsilon=1.0), 60_000
     channel, words = mechanism.channel(prior), randomness.bulk_label_words(4, 0, rows)[:, 0]
     for label in range(3):
-        told = mechanism.randomize(np.full(rows, label, dtype=np.uint8), prior, words)
-        assert told.dtype == np.uint8
-        rates = np.bincount(told, minlength=3) / rows
+        noisy = mechanism.randomize(np.full(rows, label, dtype=np.uint8), prior, words)
+        assert noisy.dtype == np.uint8
+        rates = np.bincount(noisy, minlength=3) / rows
         # 54 rates, six standard deviations each at 2e-9: fails by chance with probability below 1e-6
         assert np.abs(rates - channel[label]).max() < 6 * math.sqrt(0.25 / rows)
         assert (rates[channel[label] == 0] == 0).all()
@@ -117,17 +117,17 @@ def test_the_first_stages_labels_are_randomized_alone():
     UniformRR's."""
     built = TwoStageRR(num_classes=4, epsilon=1.0, first_share=1 - 1e-9)
     labels = np.zeros(40_000, dtype=int)
-    told = built.release(labels, labels, count=1, rng=random.Random(3)).labels
+    noisy = built.release(labels, labels, count=1, rng=random.Random(3)).labels
     keep = math.e / (math.e + 3)
-    assert np.mean(told == 0) == pytest.approx(keep, abs=5.1 * 0.5 / 200)  # 5.1 standard deviations
+    assert np.mean(noisy == 0) == pytest.approx(keep, abs=5.1 * 0.5 / 200)  # 5.1 standard deviations
 
 
 def test_the_prior_divides_the_channel_out():
     built = TwoStageRR(num_classes=3, epsilon=2.0)
     lam = built._first.redraw_probability
     truth = np.array([0.5, 0.3, 0.2])
-    told = (1 - lam) * truth + lam / 3
-    assert built.prior((told * 1e9).astype(np.int64)) == pytest.approx(truth, abs=1e-6)
+    noisy = (1 - lam) * truth + lam / 3
+    assert built.prior((noisy * 1e9).astype(np.int64)) == pytest.approx(truth, abs=1e-6)
     assert built.prior(np.zeros(3, dtype=int)) == pytest.approx(1 / 3)
     assert built.prior(np.array([9, 0, 0])) == pytest.approx([1, 0, 0])
 

@@ -85,17 +85,17 @@ def test_words_split_as_the_channel_says():
     edges = [0, quarter - 1, quarter, 2 * quarter - 1, 2 * quarter, 3 * quarter - 1, 3 * quarter, 2**64 - 1]
     words = np.array(edges, dtype=np.uint64)
     for label in range(3):
-        told = mechanism.randomize(np.full(8, label, dtype=np.uint8), words)
-        assert told.tolist() == [0, 0, 1, 1, 2, 2, label, label]
-        assert told.dtype == np.uint8
+        noisy = mechanism.randomize(np.full(8, label, dtype=np.uint8), words)
+        assert noisy.tolist() == [0, 0, 1, 1, 2, 2, label, label]
+        assert noisy.dtype == np.uint8
 
 
 def test_a_label_that_is_always_redrawn_has_epsilon_zero():
     words = randomness.bulk_label_words(3, 0, 1000)[:, 0]
     mechanism = UniformRR(num_classes=7, redraw_probability=1.0)
-    told = [mechanism.randomize(np.full(1000, label), words).tolist() for label in range(7)]
-    assert all(each == told[0] for each in told)
-    assert set(told[0]) == set(range(7))
+    noisy = [mechanism.randomize(np.full(1000, label), words).tolist() for label in range(7)]
+    assert all(each == noisy[0] for each in noisy)
+    assert set(noisy[0]) == set(range(7))
     assert (mechanism.epsilon, mechanism.correction) == (0.0, 0.0)
 
 
@@ -112,8 +112,8 @@ def test_no_word_count_exceeds_what_epsilon_allows(num_classes, epsilon):
 
 def test_rates_are_those_of_the_channel():
     mechanism, rows = UniformRR(num_classes=4, redraw_probability=0.4), 100_000
-    told = mechanism.release(np.full(rows, 2), np.zeros(rows, dtype=int), count=1, rng=random.Random(5)).labels
-    rates = np.bincount(told, minlength=4) / rows
+    noisy = mechanism.release(np.full(rows, 2), np.zeros(rows, dtype=int), count=1, rng=random.Random(5)).labels
+    rates = np.bincount(noisy, minlength=4) / rows
     # 5.5 standard deviations of four rates: fails by chance with probability below 1e-6
     assert np.abs(rates - [0.1, 0.1, 0.7, 0.1]).max() < 5.5 * math.sqrt(0.21 / rows)
 

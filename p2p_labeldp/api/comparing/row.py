@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from p2p_labeldp.api.comparing.confidence_interval import CONFIDENCE
-from p2p_labeldp.api.frames import Tabular, frame_of
+from p2p_labeldp.api.frames import Tabular
 from p2p_labeldp.mechanisms.kinds import OWN
-
-if TYPE_CHECKING:
-    import pandas as pd
 
 READS = (
     "this comparison reads the true labels, of every row and many times over: do it only with data you may look at, and"
@@ -60,7 +57,7 @@ class Compared:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Comparison(Tabular):
-    """Results of comparing all mechanisms on the same data at the same epsilon.
+    """Results of comparing all mechanisms on the same data at the same epsilon. ``frame()`` has a row for each.
 
     Args:
         rows: Result of each mechanism: resampling first, the baselines without privacy last.
@@ -86,9 +83,8 @@ class Comparison(Tabular):
     model: str
     left_out: tuple[str, ...] = ()
 
-    def frame(self) -> pd.DataFrame:
-        """Returns a data frame with a row for each mechanism."""
-        return frame_of(asdict(row) for row in self.rows)
+    def _rows(self) -> list[dict[str, Any]]:
+        return [asdict(row) for row in self.rows]
 
     def __repr__(self) -> str:
         best = max((row for row in self.rows[:-2] if row.key != OWN), key=lambda row: row.auc or row.accuracy)

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import math
-from collections import defaultdict
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
 from functools import partial
 from statistics import fmean
 from typing import Any, NamedTuple
@@ -37,27 +35,14 @@ _TRAINER = 1
 """Index of DP-SGD's generator in the curator's random stream, so that it shares no values with other mechanisms."""
 
 
-@dataclass(slots=True)
-class _Tally:
-    """Results of one mechanism's trials, and the largest epsilons and delta among them; or why it could not run."""
+class _Score(NamedTuple):
+    """Result of one mechanism in one trial, with the guarantee of the worst cluster. The default is no privacy."""
 
-    accuracies: list[float] = field(default_factory=list)
-    aucs: list[float] = field(default_factory=list)
-    epsilon: float = 0.0
+    accuracy: float
+    auc: float | None
+    epsilon: float = math.inf
     delta: float = 0.0
-    local_epsilon: float = 0.0
-    refusal: str = ""
-
-    def add(self, accuracy: float, auc: float | None, epsilon: float, delta: float, local_epsilon: float) -> None:
-        self.extend(_Tally([accuracy], [] if auc is None else [auc], epsilon, delta, local_epsilon))
-
-    def extend(self, other: _Tally) -> None:
-        self.accuracies += other.accuracies
-        self.aucs += other.aucs
-        self.epsilon = max(self.epsilon, other.epsilon)
-        self.delta = max(self.delta, other.delta)
-        self.local_epsilon = max(self.local_epsilon, other.local_epsilon)
-        self.refusal = other.refusal or self.refusal
+    local_epsilon: float = math.inf
 
 
 class _Data(NamedTuple):
@@ -76,7 +61,10 @@ class _Data(NamedTuple):
 
 
 class _Trial(NamedTuple):
-    tallies: dict[str, _Tally]
+    """Results of one trial: for each mechanism's key a score, or the reason why it could not run."""
+
+    scores: dict[str, _Score]
+    refusals: dict[str, str]
     sizes: list[int]
     trained_on: int
     held_out: int
@@ -114,26 +102,23 @@ def compare(
     table = experiment.own_table(config) if table is None and dask is not None else table  # workers lack its file
     data = _Data(config, seed, table, data_directory)
     own = [kind] if kind is not None and kind.claim else []
-    tallies: dict[str, _Tally] = defaultdict(_Tally)
-    sizes: set[int] = set()
-    for number, trial in enumerate(tasks.results(partial(_trial, data, own), range(trials), dask=dask, ordered=True)):
-        on_trial(number + 1)
-        sizes.update(trial.sizes)
-        for key, tally in trial.tallies.items():
-            tallies[key].extend(tally)
-    trained_on, held_out, compared = trial.trained_on, trial.held_out, [*own, *kinds.table().values()]
-    delta = methods.central_delta(tallies[kinds.RESAMPLING].delta, trained_on)
-    trainer = methods.trainer(epsilon=epsilon, delta=delta)
-    spent = methods.trainers_epsilon(trainer, delta)
-    for accuracy, auc in tasks.results(partial(_trained, data, trainer), range(trials), dask=dask, ordered=True):
-        tallies[methods.DP_SGD.key].add(accuracy, auc, spent, delta, math.inf)
-    rows = sorted([*compared, methods.DP_SGD, methods.MAJORITY], key=lambda one: one.order)
+    done: list[_Trial] = []
+    for trial in tasks.results(partial(_trial, data, own), range(trials), dask=dask, ordered=True):
+        done.append(trial)
+        on_trial(len(done))
+    delta = methods.central_delta(max(one.scores[kinds.RESAMPLING].delta for one in done), trial.trained_on)
+    train = partial(_trained, data, methods.trainer(epsilon=epsilon, delta=delta), delta)
+    for number, score in enumerate(tasks.results(train, range(trials), dask=dask, ordered=True)):
+        done[number].scores[methods.DP_SGD.key] = score
+    refusals = {key: reason for one in done for key, reason in one.refusals.items()}
+    sizes = [size for one in done for size in one.sizes]
+    rows = sorted([*own, *kinds.table().values(), methods.DP_SGD, methods.MAJORITY], key=lambda one: one.order)
     return Comparison(
-        rows=tuple(_row(one, tallies[one.key], held_out, trained_on) for one in rows if not tallies[one.key].refusal),
-        left_out=tuple(f"{one.name}: {tallies[one.key].refusal}" for one in rows if tallies[one.key].refusal),
+        rows=tuple(_row(one, done) for one in rows if one.key not in refusals),
+        left_out=tuple(f"{one.name}: {refusals[one.key]}" for one in rows if one.key in refusals),
         epsilon=epsilon,
-        trained_on=trained_on,
-        held_out=held_out,
+        trained_on=trial.trained_on,
+        held_out=trial.held_out,
         classes=trial.classes,
         cluster_sizes=(min(sizes), max(sizes)),
         trials=trials,
@@ -143,18 +128,14 @@ def compare(
 
 
 def check(config: Config, *, seed: int | None, trials: int) -> float:
-    """Checks the settings and returns the target epsilon. Reads no data.
-
-    Raises:
-        ConfigurationError: A setting does not apply to a comparison, or a number is out of range.
-    """
+    """Checks the settings and returns the target epsilon. Reads no data."""
     if not 2 <= check_count(trials, "trials") <= MOST_TRIALS:
         raise ConfigurationError(f"{trials} given; it must be from 2 to {MOST_TRIALS}", field="trials")
     if seed is not None:
         randomness.check_seed(seed)
         randomness.check_seed(seed + trials - 1)
-    if config.mechanism.kind != central_mechanisms.RESAMPLING or config.exchange.kind != "resample":
-        given = "mechanism.kind" if config.mechanism.kind != central_mechanisms.RESAMPLING else "exchange.kind"
+    if config.mechanism.kind != kinds.RESAMPLING or config.exchange.kind != "resample":
+        given = "mechanism.kind" if config.mechanism.kind != kinds.RESAMPLING else "exchange.kind"
         raise ConfigurationError("given, but a comparison runs all mechanisms; leave it out", field=given)
     if config.mechanism.target_epsilon is None:
         raise ConfigurationError(
@@ -168,12 +149,17 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
     """Runs one trial of all mechanisms except DP-SGD, whose delta depends on the clusters of all trials."""
     trial = experiment.prepare(data.config, engine="population", **data.of_trial(number))
     require_held_out(split := trial.split, by="a comparison")
-    compared, classes, sizes = [*own, *kinds.table().values()], len(split.label_space), trial.sizes.tolist()
-    tallies: dict[str, _Tally] = defaultdict(_Tally)
+    classes, sizes = len(split.label_space), trial.sizes.tolist()
     result = run_round.play(trial, run_round.NoProgress())
     guarantees = round_guarantees.of_clusters(result.rosters, trial.config, classes)
-    tallies[kinds.RESAMPLING].add(*_measured(trial, training.fit(trial, result.noisy)), *_worst(guarantees))
-    for kind in (one for one in compared if one.key not in (kinds.RESAMPLING, no_privacy.KIND.key)):
+    majority_accuracy = majority(split.train_labels, split.test_labels, label_space=split.label_space)
+    scores = {
+        kinds.RESAMPLING: _score(trial, training.fit(trial, result.noisy), guarantees),
+        no_privacy.KIND.key: _score(trial, training.non_private_model(trial)),
+        methods.MAJORITY.key: _Score(majority_accuracy, 0.5 if _has_auc(split) else None),
+    }
+    refusals = {}
+    for kind in [one for one in (*own, *kinds.table().values()) if one.key not in scores]:
         try:
             mechanism = central_mechanisms.created(kind, trial.config.mechanism, num_classes=classes, peers=sum(sizes))
             released = dataclasses.replace(trial, kind=kind, mechanism=mechanism)
@@ -181,52 +167,44 @@ def _trial(data: _Data, own: Sequence[Kind], number: int) -> _Trial:
         except ConfigurationError as exc:
             if kind.create is not None:
                 raise
-            tallies[kind.key].refusal = str(exc)  # feature sums have limits that the other mechanisms lack
+            refusals[kind.key] = str(exc)  # feature sums have limits that the other mechanisms lack
             continue
         guarantees = central_mechanisms.guarantees(kind, mechanism, sizes)[0]
-        tallies[kind.key].add(*_measured(trial, training.fit(released, noisy)), *_worst(guarantees))
-    tallies[no_privacy.KIND.key].add(*_measured(trial, training.non_private_model(trial)), math.inf, 0.0, math.inf)
-    baseline = majority(split.train_labels, split.test_labels, label_space=split.label_space)
-    tallies[methods.MAJORITY.key].add(baseline, 0.5 if _has_auc(split) else None, math.inf, 0.0, math.inf)
-    return _Trial(tallies, sizes, len(split.train_labels), len(split.test_labels), split.label_space.classes)
+        scores[kind.key] = _score(trial, training.fit(released, noisy), guarantees)
+    return _Trial(scores, refusals, sizes, len(split.train_labels), len(split.test_labels), split.label_space.classes)
 
 
-def _trained(data: _Data, trainer: DPSGD, number: int) -> tuple[float, float | None]:
-    """Returns accuracy and AUC of DP-SGD. The data are read again, as those of all trials may not fit into memory."""
+def _trained(data: _Data, trainer: DPSGD, delta: float, number: int) -> _Score:
+    """Runs one trial of DP-SGD. The data are read again, because those of all trials may not fit into memory."""
     options = data.of_trial(number)
     split = experiment.split_of(data.config, **options)
     logits = methods.logits(trainer, split, _trainer_rng(options["seed"]))
+    accuracy = float(np.mean(logits.argmax(axis=1) == split.test_labels))
     auc = risk_figures.auc(logits[:, 1] - logits[:, 0], split.test_labels == 1) if _has_auc(split) else None
-    return float(np.mean(logits.argmax(axis=1) == split.test_labels)), auc
+    return _Score(accuracy, auc, methods.trainers_epsilon(trainer, delta), delta)
 
 
 def _has_auc(split: Split) -> bool:
     return len(split.label_space) == 2 and bool(np.ptp(split.test_labels))
 
 
-def _measured(prepared: PreparedRun, model: Any) -> tuple[float, float | None]:
-    """Returns the accuracy and the AUC of a model."""
+def _score(prepared: PreparedRun, model: Any, guarantees: Sequence[ClusterResult] = ()) -> _Score:
     if model is None:
         raise ConfigurationError(
             f"{prepared.config.policy.minimum_size} given; in one trial, no cluster has so many members; choose a "
             "smaller minimum",
             field="policy.minimum_size",
         )
-    split = prepared.split
-    auc = (
-        risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
-        if _has_auc(split)
-        else None
-    )
-    return training.held_out_accuracy(prepared, model), auc
+    split, auc = prepared.split, None
+    if _has_auc(split):
+        auc = risk_figures.auc(training.scores(model, split.test_features), split.test_labels == 1)
+    return _Score(training.held_out_accuracy(prepared, model), auc, **_worst(guarantees))
 
 
-def _worst(guarantees: Sequence[ClusterResult]) -> tuple[float, float, float]:
-    return (
-        max(cluster.epsilon for cluster in guarantees),
-        max(cluster.delta for cluster in guarantees),
-        max(cluster.local_epsilon for cluster in guarantees),
-    )
+def _worst(guarantees: Sequence[ClusterResult | _Score]) -> dict[str, float]:
+    """Returns the largest ``epsilon``, ``delta`` and ``local_epsilon``; nothing if there are no guarantees."""
+    names = ("epsilon", "delta", "local_epsilon") if guarantees else ()
+    return {name: max(getattr(one, name) for one in guarantees) for name in names}
 
 
 def _trainer_rng(seed: int | None) -> np.random.Generator:
@@ -236,26 +214,26 @@ def _trainer_rng(seed: int | None) -> np.random.Generator:
     return found
 
 
-def _row(method: Kind, tally: _Tally, held_out: int, trained_on: int) -> Compared:
-    low, high = interval(tally.accuracies, held_out=held_out, trained_on=trained_on)
-    claim = f"{method.claim}: " if method.claim else ""
-    if claim and math.isfinite(tally.local_epsilon):  # it claims to need no curator
-        method = dataclasses.replace(method, trusted="nobody", against="everybody")
-    sentence = explanations.guarantee(tally.epsilon, tally.delta, against=method.against, neighbours=method.neighbours)
+def _row(kind: Kind, trials: Sequence[_Trial]) -> Compared:
+    scores = [trial.scores[kind.key] for trial in trials]
+    accuracies, aucs = tuple(one.accuracy for one in scores), [one.auc for one in scores if one.auc is not None]
+    low, high = interval(accuracies, held_out=trials[0].held_out, trained_on=trials[0].trained_on)
+    worst = _worst(scores)
+    if kind.claim and math.isfinite(worst["local_epsilon"]):  # it claims to need no curator
+        kind = dataclasses.replace(kind, trusted="nobody", against="everybody")
+    text = explanations.guarantee(worst["epsilon"], worst["delta"], against=kind.against, neighbours=kind.neighbours)
     return Compared(
-        key=method.key,
-        name=method.name,
-        accuracy=fmean(tally.accuracies),
-        auc=fmean(tally.aucs) if tally.aucs else None,
+        key=kind.key,
+        name=kind.name,
+        accuracy=fmean(accuracies),
+        auc=fmean(aucs) if aucs else None,
         low=low,
         high=high,
-        accuracies=tuple(tally.accuracies),
-        epsilon=tally.epsilon,
-        delta=tally.delta,
-        neighbours=method.neighbours,
-        against=method.against,
-        local_epsilon=tally.local_epsilon,
-        trusted=method.trusted,
-        releases=method.releases,
-        guarantee=claim + sentence,
+        accuracies=accuracies,
+        neighbours=kind.neighbours,
+        against=kind.against,
+        trusted=kind.trusted,
+        releases=kind.releases,
+        guarantee=f"{kind.claim}: {text}" if kind.claim else text,
+        **worst,
     )

@@ -1,8 +1,8 @@
 """Computes the guarantee, the measured epsilon and the accuracy for each cluster size.
 
-- ``row``: results and settings for one cluster size
-- ``resampling_audit``: runs the rounds of one cluster and measures its epsilon
-- ``one_size``: measures one cluster size
+- ``row``: the results for one cluster size
+- ``cluster_audit``: runs the rounds of one cluster and measures its epsilon
+- ``one_size``: the settings of a measurement; measures one cluster size
 - ``saved_rows``: the file from which an interrupted sweep continues
 - ``result_files``: the table and the figure of a sweep
 - ``sweep``: measures many sizes in parallel

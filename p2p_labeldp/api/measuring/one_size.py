@@ -23,8 +23,7 @@ from p2p_labeldp.accounting.planning import roster_delta
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.accounting.views import PERMUTE, views
 from p2p_labeldp.api import own_mechanism
-from p2p_labeldp.api.measuring import stated_audit
-from p2p_labeldp.api.measuring.resampling_audit import LEAST_TRIALS_OF_PEERS, audit_cluster, silent
+from p2p_labeldp.api.measuring.cluster_audit import LEAST_TRIALS_OF_PEERS, RELEASES, ClusterAudit, silent
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.own_mechanism import Code
 from p2p_labeldp.auditing.audit import Audit
@@ -35,19 +34,21 @@ from p2p_labeldp.auditing.observations import Array
 from p2p_labeldp.config import Clusters, Config, Mechanism, config_hash
 from p2p_labeldp.data import datasets
 from p2p_labeldp.data.user_tables import UserTable
+from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import MAX_PEERS, PEERS, NetworkSource, unwatched
-from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.experiment import check_engine
-from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.errors import ConfigurationError, check_number
+from p2p_labeldp.experiment import config_checks
+from p2p_labeldp.mechanisms import kinds, resampling
 from p2p_labeldp.mechanisms.kinds import Kind
-from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, largest_flip, local_epsilon
+from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.results import central_mechanisms
 
 POPULATION = "population"
 TRIALS = 1_000_000
 ACCURACY_ROUNDS = 5
-"""Number of runs whose accuracy is averaged. They have consecutive seeds, and so their own splits, clusters and flips.
-"""
+"""Number of runs whose accuracy is averaged. Each has its own seed, and so its own split, clusters and flips."""
+Playing = Callable[[int, int], None]
+"""Called when a round of real peers begins, with its number and the number of rounds."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,13 +92,10 @@ class MeasureSettings:
 
     def __post_init__(self) -> None:
         self.config.conditions.refuse()
-        given = self.config.mechanism.kind if self.mechanism is None else self.mechanism
-        if not isinstance(given, str) or ":" in given:
-            given = Code.of(given)
-            object.__setattr__(self, "code", given)
-        if isinstance(chosen := own_mechanism.audited(given), Kind):
-            object.__setattr__(self, "config", experiment.with_kind(self.config, chosen))
-            object.__setattr__(self, "kind", None if chosen.key == kinds.RESAMPLING else chosen)
+        kind, code = own_mechanism.audited(self.config.mechanism.kind if self.mechanism is None else self.mechanism)
+        object.__setattr__(self, "config", experiment.with_kind(self.config, kind))
+        object.__setattr__(self, "kind", None if kind == resampling.KIND else kind)
+        object.__setattr__(self, "code", code)
         if self.config.exchange.kind == PERMUTE:
             raise ConfigurationError(
                 f"{PERMUTE!r} given; only 'resample' can be measured; its results also show the epsilon of a shuffler",
@@ -109,16 +107,12 @@ class MeasureSettings:
         classes = len(datasets.label_space_of(name) if self.table is None else self.table.label_space)
         if classes != 2:
             raise ConfigurationError(f"{name!r} has {classes} classes; an audit needs exactly 2", field="data.name")
-        flip = self.config.mechanism.flip_probability
-        if flip is not None and flip > largest_flip():
-            raise ConfigurationError(
-                f"{flip} given; it must be from 0 to 0.5 with 2 classes", field="mechanism.flip_probability"
-            )
+        config_checks.check_flip(self.config, classes)
         if self.trials is not None:
             check_count(self.trials, "trials", least=2)
         check_steps(self.steps)
-        check_engine(self.engine)
-        if (self.code or self.kind) and self.engine != POPULATION:
+        config_checks.check_engine(self.engine)
+        if (self.code or self.kind) and self.has_peers:
             raise ConfigurationError(f"{self.engine!r} given; this mechanism needs no engine", field="engine")
         if self.kind is not None:
             central_mechanisms.of_labels(self.kind, self.config.mechanism, classes)
@@ -130,11 +124,15 @@ class MeasureSettings:
                     f"{self.code} has {own.classes} classes; use the audit command", field="mechanism"
                 )
             object.__setattr__(self, "resamples", own_mechanism.flips(own))
-        elif self.engine != POPULATION:
+        elif self.has_peers:
             self.network(2, 0.25)
         randomness.check_seed(self.seed)
-        if isinstance(self.confidence, bool) or not 0 < self.confidence < 1:
-            raise ConfigurationError(f"{self.confidence} given; it must be above 0 and below 1", field="confidence")
+        check_number(self.confidence, "confidence", above=0, below=1)
+
+    @property
+    def has_peers(self) -> bool:
+        """Whether real peers run the audited rounds."""
+        return engine_table.named(self.engine).has_peers
 
     def network(self, size: int, flip: float) -> NetworkSource:
         """Returns an object that runs rounds for an audit on the engine ``virtual`` or ``processes``."""
@@ -149,23 +147,19 @@ class MeasureSettings:
 
     def trials_at(self, size: int) -> int:
         """Returns how many clusters of this size are audited. Engines with a network round up to fill each round."""
-        if self.engine == POPULATION:
-            return self.trials or (TRIALS if self.resamples else stated_audit.TRIALS)
+        if not self.has_peers:
+            return self.trials or (TRIALS if self.resamples else RELEASES)
         return self.network(size, 0.25).whole_rounds(max(self.trials or 0, LEAST_TRIALS_OF_PEERS))
 
     @property
     def measured(self) -> tuple[str, int | None, str]:
         """Identifies what is audited: the engine, its peers per round, and any mechanism in its place."""
         named = own_mechanism.fingerprint(self.code) if self.code else self.kind.key if self.kind else ""
-        return self.engine, (None if self.engine == POPULATION else self.peers), named
+        return self.engine, (self.peers if self.has_peers else None), named
 
     def check_size(self, size: int) -> int:
-        """Checks and returns a cluster size: 2 to 10^6 on the population engine, 2 to 10^4 on the others.
-
-        Raises:
-            ConfigurationError: The size is out of range.
-        """
-        most = 10**6 if self.engine == POPULATION else MAX_PEERS
+        """Checks and returns a cluster size: 2 to 10^6 on the population engine, 2 to 10^4 on the others."""
+        most = MAX_PEERS if self.has_peers else 10**6
         if not 2 <= check_count(size, "sizes") <= most:
             raise ConfigurationError(
                 f"{size} given; each size must be from 2 to {most} (with one member, delta = 1/s^2 would be 1)",
@@ -188,42 +182,69 @@ def planned_flip(config: Config, size: int) -> float:
 
 
 def measure(
-    question: MeasureSettings,
-    size: int,
-    playing: Callable[[int, int], None] = unwatched,
-    progress: Callable[[str], None] = silent,
+    question: MeasureSettings, size: int, playing: Playing = unwatched, progress: Callable[[str], None] = silent
 ) -> Row:
     """Returns the exact epsilons, the measured epsilon and the accuracy for clusters of ``size`` members.
 
-    Args:
-        question: Settings of the measurement.
-        size: Number of members.
-        playing: Called when a round on a network begins, with its number and the number of rounds.
-        progress: Gets the state of other work as text, very often.
+    ``progress`` gets the state of the work as text, very often.
 
     Raises:
         ConfigurationError: The size is out of range, or the configuration is invalid.
         TransportError: The peer processes could not be started.
     """
     question.check_size(size)
-    of_mechanism = _of_resampling if question.resamples else _of_other
-    record = of_mechanism(question, size, playing, lambda text: progress(f"size {size}: {text}"))
-    private, non_private, median_size = _accuracy(question, size, record.get("flip_probability"))
+    audit = _cluster_audit(question, size, lambda text: progress(f"size {size}: {text}"))
+    with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
+        record = _of_resampling(question, audit, playing) if question.resamples else _of_stated(question, audit)
     engine, peers, mechanism = question.measured
-    record |= {"cluster_size": size, "trials": question.trials_at(size), "engine": engine, "peers": peers}
-    record |= {"accuracy": private, "accuracy_non_private": non_private, "accuracy_cluster_size": median_size}
+    record |= _accuracy(question, size, record.get("flip_probability"))
+    record |= {"cluster_size": size, "trials": audit.trials, "engine": engine, "peers": peers}
     record |= {"config_hash": config_hash(question.config), "seed": question.seed, "version": __version__}
     record |= {"mechanism": mechanism, "claim": question.code and kinds.CLAIMED.format(question.code.name)}
     values: dict[str, Any] = {name: record.get(name) for name in Row.__struct_fields__}
     return Row(**values)
 
 
-def _of_resampling(
-    question: MeasureSettings, size: int, playing: Callable[[int, int], None], progress: Callable[[str], None]
-) -> dict[str, Any]:
-    flip, delta = claimed_flip(question, size), roster_delta(size)
+def claimed_flip(question: MeasureSettings, size: int) -> float:
+    """Returns the planned flip probability, or the one that a user's mechanism states."""
+    planned = planned_flip(question.config, size)
+    if question.code is None:
+        return planned
+    own = own_mechanism.load_flipping(question.code, flip_probability=planned)
+    return check_flip_probability(own.flip_probability)  # type: ignore[attr-defined]  # it flips
+
+
+def audited_at(*, size: int, flip: float, question: MeasureSettings, playing: Playing = unwatched) -> Audit:
+    """Measures a lower bound on epsilon at delta = 1/``size``^2, for the engine or mechanism of ``question``."""
+    audit = dataclasses.replace(_cluster_audit(question, size, silent), steps=0)
+    with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
+        return audit.of_resampling(_tested(question, size, flip, playing), flip)[0]
+
+
+def _cluster_audit(settings: MeasureSettings, size: int, progress: Callable[[str], None]) -> ClusterAudit:
+    return ClusterAudit(
+        size=size,
+        trials=settings.trials_at(size),
+        steps=settings.steps,
+        seed=settings.seed,
+        confidence=settings.confidence,
+        in_sweep=True,
+        progress=progress,
+    )
+
+
+def _tested(settings: MeasureSettings, size: int, flip: float, playing: Playing) -> NetworkSource | OwnMechanism | None:
+    """Returns the code that resamples: a user's, real peers, or None for the population engine."""
+    if settings.code is not None:
+        return own_mechanism.load_flipping(settings.code, flip_probability=flip)
+    return dataclasses.replace(settings.network(size, flip), playing=playing) if settings.has_peers else None
+
+
+def _of_resampling(settings: MeasureSettings, audit: ClusterAudit, playing: Playing) -> dict[str, Any]:
+    size = audit.size
+    flip, delta = claimed_flip(settings, size), roster_delta(size)
     with_colluder = views(cluster_size=size, flip_probability=flip, colluders=(1,))[1]
-    audited, record = _audit(question, size, flip, playing, progress)
+    audited, record = audit.of_resampling(_tested(settings, size, flip, playing), flip)
     return record | {
         "flip_probability": flip,
         "delta": delta,
@@ -237,106 +258,54 @@ def _of_resampling(
     }
 
 
-def _of_other(
-    question: MeasureSettings, size: int, _playing: object, progress: Callable[[str], None]
-) -> dict[str, Any]:
-    mechanism: Any
-    trials, local = question.trials_at(size), math.inf
-    if question.kind is not None:
-        mechanism = central_mechanisms.of_labels(question.kind, question.config.mechanism, 2)
-        local = central_mechanisms.of_clusters(mechanism, [size])[0].local_epsilon
-    elif question.code is not None:
-        mechanism = own_mechanism.load(question.code)
-    with own_mechanism.blaming(question.code) if question.code else nullcontext():
-        record = stated_audit.audit_stated(
-            mechanism, size=size, trials=trials, seed=question.seed, confidence=question.confidence, progress=progress
-        )
-    return record | {"local_epsilon": local, "counted": trials, "steps": question.steps}
+def _of_stated(settings: MeasureSettings, audit: ClusterAudit) -> dict[str, Any]:
+    if settings.kind is None:
+        assert settings.code is not None
+        record, local = audit.of_stated(own_mechanism.load(settings.code)), math.inf
+    else:
+        mechanism = central_mechanisms.of_labels(settings.kind, settings.config.mechanism, 2)
+        local = central_mechanisms.of_clusters(mechanism, [audit.size])[0].local_epsilon
+        record = audit.of_stated(mechanism)
+    return record | {"local_epsilon": local, "counted": audit.trials, "steps": audit.steps}
 
 
-def claimed_flip(question: MeasureSettings, size: int) -> float:
-    """Returns the planned flip probability, or the one that a user's mechanism states."""
-    planned = planned_flip(question.config, size)
-    if question.code is None:
-        return planned
-    own = own_mechanism.load_flipping(question.code, flip_probability=planned)
-    return check_flip_probability(own.flip_probability)  # type: ignore[attr-defined]  # it flips
-
-
-def audited_at(
-    *, size: int, flip: float, question: MeasureSettings, playing: Callable[[int, int], None] = unwatched
-) -> Audit:
-    """Measures a lower bound on epsilon at delta = 1/``size``^2, for the engine or mechanism of ``question``."""
-    return _audit(dataclasses.replace(question, steps=0), size, flip, playing, silent)[0]
-
-
-def _audit(
-    question: MeasureSettings,
-    size: int,
-    flip: float,
-    playing: Callable[[int, int], None],
-    progress: Callable[[str], None],
-) -> tuple[Audit, dict[str, Any]]:
-    code: NetworkSource | OwnMechanism | None = None
-    if question.code is not None:
-        code = own_mechanism.load_flipping(question.code, flip_probability=flip)
-    elif question.engine != POPULATION:
-        code = dataclasses.replace(question.network(size, flip), playing=playing)
-    with nullcontext() if question.code is None else own_mechanism.blaming(question.code):
-        return audit_cluster(
-            code,
-            size=size,
-            flip=flip,
-            trials=question.trials_at(size),
-            steps=question.steps,
-            seed=question.seed,
-            confidence=question.confidence,
-            in_sweep=True,
-            progress=progress,
-        )
-
-
-def _accuracy(
-    question: MeasureSettings, size: int, flip: float | None
-) -> tuple[float | None, float | None, float | None]:
-    """Returns the mean private accuracy, the mean non-private accuracy, and the median cluster size."""
-    config = question.config
-    if not question.accuracy:
-        return None, None, None
-    split = experiment.split_of(config, seed=question.seed, table=question.table)
+def _accuracy(settings: MeasureSettings, size: int, flip: float | None) -> dict[str, float]:
+    """Returns the fields of ``Row`` about accuracy; none of them if the data have no such clusters."""
+    if not settings.accuracy:
+        return {}
+    config, table = settings.config, settings.table
+    split = experiment.split_of(config, seed=settings.seed, table=table)
     peers = len(split.train_labels)
     if size > peers or size < config.policy.minimum_size or not len(split.test_labels):
-        return None, None, None
+        return {}
     clustered = msgspec.structs.replace(
         config,
         clusters=Clusters(count=peers // size, minimum_size=size),
         mechanism=config.mechanism if flip is None else Mechanism(flip_probability=flip),
     )
-    private, non_private, sizes = [], [], []
+    runs = []
     for offset in range(ACCURACY_ROUNDS):
-        seed = (question.seed + offset) % 2**64
-        release = _release(question, size, flip, seed)
-        found, members = experiment.accuracy(
-            clustered, seed=seed, release=release, table=question.table, kind=question.kind
-        )
-        assert found.private is not None
-        assert found.non_private is not None
-        private.append(found.private)
-        non_private.append(found.non_private)
-        sizes.extend(members)
-    return float(np.mean(private)), float(np.mean(non_private)), float(np.median(sizes))
+        seed = (settings.seed + offset) % 2**64
+        release = _release(settings, size, flip, seed)
+        runs.append(experiment.accuracy(clustered, seed=seed, release=release, table=table, kind=settings.kind))
+    accuracies, sizes = zip(*runs, strict=True)
+    return {
+        "accuracy": float(np.mean([one.private for one in accuracies])),
+        "accuracy_non_private": float(np.mean([one.non_private for one in accuracies])),
+        "accuracy_cluster_size": float(np.median(np.concatenate(sizes))),
+    }
 
 
-def _release(question: MeasureSettings, size: int, flip: float | None, seed: int) -> experiment.Release | None:
+def _release(settings: MeasureSettings, size: int, flip: float | None, seed: int) -> experiment.Release | None:
     """Returns a function that applies the user's mechanism to one cluster's labels; None without ``sample``."""
-    reference = question.code
-    if reference is None or question.kind is not None:
+    code = settings.code
+    if code is None or settings.kind is not None:
         return None
-    own = own_mechanism.load(reference, flip_probability=flip)
+    own = own_mechanism.load(code, flip_probability=flip)
     rng = np.random.default_rng([seed, size, 1])
 
     def release(labels: Array) -> Array:
-        with own_mechanism.blaming(reference):
+        with own_mechanism.blaming(code):
             return np.asarray(own.sample(labels[None, :].astype(np.int64), rng)[0])
 
     return release

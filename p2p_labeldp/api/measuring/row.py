@@ -96,20 +96,12 @@ def plain(row: Row) -> dict[str, Any]:
 
 
 def to_line(row: Row) -> str:
-    """Returns the row as a line of JSON, with a line break.
-
-    Raises:
-        ValueError: A value is NaN.
-    """
+    """Returns the row as a line of JSON, with a line break. A NaN raises ``ValueError``."""
     return json.dumps(plain(row), allow_nan=False) + "\n"
 
 
 def from_line(line: str | bytes) -> Row:
-    """Parses a line that ``to_line`` wrote.
-
-    Raises:
-        ConfigurationError: The line is not a row.
-    """
+    """Parses a line that ``to_line`` wrote. Any other line raises ``ConfigurationError``."""
     try:
         return msgspec.convert(json.loads(line), Row, strict=False)  # not strict: "inf" is a number
     except (ValueError, RecursionError) as exc:  # json's and msgspec's errors are ValueErrors

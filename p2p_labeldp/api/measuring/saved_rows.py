@@ -40,13 +40,7 @@ class SavedRows:
 
     def answers(self, question: MeasureSettings) -> dict[int, Row]:
         """Returns the rows that were measured with these settings, by cluster size."""
-        wanted = (
-            *question.measured,
-            config_hash(question.config),
-            question.seed,
-            question.confidence,
-            __version__,
-        )
+        wanted = *question.measured, config_hash(question.config), question.seed, question.confidence, __version__
         return {
             row.cluster_size: row
             for row in self._rows
@@ -65,13 +59,13 @@ def opened(directory: Path) -> Iterator[SavedRows]:
     """
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        descriptor = os.open(directory / NAME, os.O_RDWR | os.O_CREAT | os.O_APPEND | durable_files.BINARY, 0o666)
+        file = (directory / NAME).open("a+b", buffering=0)
     except (OSError, ValueError) as exc:
         reason = exc.strerror if isinstance(exc, OSError) else exc
         raise ConfigurationError(f"{str(directory)!r} can't be written to: {reason}", field="--out") from exc
-    try:
+    with file:
         try:
-            durable_files.lock(descriptor)
+            durable_files.lock(file.fileno())
         except BlockingIOError as exc:
             raise ConfigurationError(
                 f"{str(directory)!r} is in use by another measurement; wait, or choose another directory", field="--out"
@@ -79,7 +73,5 @@ def opened(directory: Path) -> Iterator[SavedRows]:
         content = (directory / NAME).read_bytes()
         whole = content.rfind(b"\n") + 1
         rows = [from_line(line) for line in content[:whole].splitlines()]
-        os.ftruncate(descriptor, whole)
-        yield SavedRows(descriptor, rows)
-    finally:
-        os.close(descriptor)
+        file.truncate(whole)
+        yield SavedRows(file.fileno(), rows)

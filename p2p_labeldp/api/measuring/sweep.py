@@ -7,26 +7,22 @@ from contextlib import closing
 from functools import partial
 
 from p2p_labeldp.accounting.ranges import check_count
+from p2p_labeldp.api.measuring.cluster_audit import silent
 from p2p_labeldp.api.measuring.one_size import MeasureSettings, measure
-from p2p_labeldp.api.measuring.resampling_audit import silent
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows
-from p2p_labeldp.engines import tasks
+from p2p_labeldp.engines import table, tasks
 from p2p_labeldp.engines.peer_source import unwatched
 from p2p_labeldp.errors import ConfigurationError
 
 
 def check(question: MeasureSettings, *, sizes: Sequence[int], jobs: int = 1, dask: str | None = None) -> list[int]:
-    """Checks the arguments of ``sweep``, and returns the distinct cluster sizes in increasing order.
-
-    Raises:
-        ConfigurationError: A size or the number of jobs is out of range, or Dask is needed but not installed.
-    """
+    """Checks the arguments of ``sweep``, and returns the distinct cluster sizes in increasing order."""
     wanted = sorted({question.check_size(size) for size in sizes})
     if not wanted:
         raise ConfigurationError("none given; at least one is needed", field="sizes")
     check_count(jobs, "jobs")
-    if question.engine == "processes" and jobs > 1:
+    if table.named(question.engine).has_processes and jobs > 1:
         raise ConfigurationError(
             "--engine processes runs one round at a time, because its peers share this machine; leave this option out",
             field="jobs",

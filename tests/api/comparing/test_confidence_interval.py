@@ -34,8 +34,8 @@ def test_trials_that_share_rows_need_the_wider_interval():
     rng = np.random.default_rng(0)
     held = usual = 0
     for _ in range(400):
-        coins = rng.random(60) < 0.7
-        shares = [float(coins[rng.permutation(60)[:30]].mean()) for _ in range(10)]
+        correct = rng.random(60) < 0.7
+        shares = [float(correct[rng.permutation(60)[:30]].mean()) for _ in range(10)]
         low, high = interval(shares, held_out=30, trained_on=30)
         held += low <= 0.7 <= high
         half = t.ppf(0.975, 9) * stdev(shares) / math.sqrt(10)

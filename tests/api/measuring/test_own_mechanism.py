@@ -14,7 +14,7 @@ import numpy as np
 
 
 class Right:
-    """Algorithm 2 as anybody would write it."""
+    """Algorithm 2, written plainly."""
 
     classes = 2
 
@@ -40,13 +40,13 @@ class Shuffles(Right):
 
 
 class Response:
-    """Randomized response among three classes, whose output depends on nobody else."""
+    """Randomized response among three classes, whose output depends on no other label."""
 
     classes, epsilon = 3, 1.0
 
     def sample(self, labels, rng):
-        lies = rng.integers(1, 3, size=labels.shape)
-        return np.where(rng.random(labels.shape) < np.e / (np.e + 2), labels, (labels + lies) % 3)
+        shifts = rng.integers(1, 3, size=labels.shape)
+        return np.where(rng.random(labels.shape) < np.e / (np.e + 2), labels, (labels + shifts) % 3)
 
 
 class Overclaims(Response):
@@ -76,9 +76,9 @@ class Shows(Right):
         from p2p_labeldp.auditing import Rounds
 
         flipped = labels ^ self.flips(labels, rng)
-        mates = self.draw(labels, rng)
+        members = self.draw(labels, rng)
         return Rounds(
-            labels=labels, flipped=flipped, mates=mates, reports=np.take_along_axis(flipped, mates, axis=1)
+            labels=labels, flipped=flipped, mates=members, reports=np.take_along_axis(flipped, members, axis=1)
         )
 
     def draw(self, labels, rng):
@@ -88,8 +88,8 @@ class Shows(Right):
         return self.show(labels, rng).reports
 
 
-class Tosses(Right):
-    """Tells nothing."""
+class PureNoise(Right):
+    """Its outputs are independent of the labels."""
 
     def flips(self, labels, rng):
         return rng.random(labels.shape) < 0.5
@@ -173,7 +173,7 @@ def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, 
     assert all(0 < row["epsilon_lower"] <= row["epsilon"] for row in right)
     assert all(row["mechanism"].startswith(mine("Right")) for row in right)
     assert all(0.9 < row["accuracy"] < row["accuracy_non_private"] for row in right)
-    assert all(row["accuracy"] < 0.9 for row in rows("Tosses")[0])  # models are trained on its labels
+    assert all(row["accuracy"] < 0.9 for row in rows("PureNoise")[0])  # models are trained on its labels
     wrong, _ = rows("Shuffles")
     assert [row["verdict"] for row in wrong] == ["fail"]
     assert all(row["epsilon_lower"] > row["epsilon"] for row in wrong)  # its stated epsilon is too small

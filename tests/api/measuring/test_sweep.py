@@ -45,11 +45,11 @@ def test_rows_come_by_size_and_the_largest_is_measured_first(tmp_path, measured)
 
 def test_saved_rows_are_not_measured_again(tmp_path, measured):
     first = swept(tmp_path, sizes=[3, 5])
-    told = []
-    again = swept(tmp_path, sizes=[3, 5, 8, 8], on_row=lambda row: told.append(row.cluster_size))
+    announced = []
+    again = swept(tmp_path, sizes=[3, 5, 8, 8], on_row=lambda row: announced.append(row.cluster_size))
     assert again[:2] == first
     assert measured == [5, 3, 8]
-    assert told == [8]
+    assert announced == [8]
 
 
 @pytest.mark.parametrize(
