@@ -26,8 +26,8 @@ from p2p_labeldp.auditing.error_bars.flip_rate import by_flip_rate
 from p2p_labeldp.auditing.error_bars.umbrella import by_umbrella_sampling
 from p2p_labeldp.auditing.mechanism import Mechanism, Sampler, Source, measured_epsilon
 from p2p_labeldp.auditing.noisy_counts import audit_count
+from p2p_labeldp.engines import population_source
 from p2p_labeldp.engines.peer_source import NetworkSource
-from p2p_labeldp.engines.population_source import PopulationSource, unwatched
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.interface import LabelMechanism
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
@@ -60,7 +60,7 @@ class ClusterAudit:
     delta: float | None = None
     in_sweep: bool = False
     progress: Callable[[str], None] = silent
-    on_rounds: Callable[[int], None] = unwatched
+    on_rounds: Callable[[int], None] = population_source.unwatched
 
     def of_resampling(self, code: NetworkSource | Mechanism | None, flip: float) -> tuple[audits.Audit, dict[str, Any]]:
         """Returns the audit, and its record with the exact ``epsilon``, the estimate, and a verdict on both.
@@ -78,7 +78,7 @@ class ClusterAudit:
         else:
             if code is None:
                 first, drawn = size * _ROUND_NUMBERS + 1 if self.in_sweep else 0, self._counting(self.trials)
-                code = engine = PopulationSource(
+                code = engine = population_source.PopulationSource(
                     cluster_size=size, flip_probability=flip, seed=seed, first_round=first, drawn=drawn
                 )
                 ones, whole = engine.draw_ones, engine.draw_rounds
