@@ -300,6 +300,7 @@ DEFINITIONS = {
     "engines.processes.zygote": {"BATCH": "engines.processes.batches", "send_batch": "engines.processes.batches"},
     "engines.virtual": {"Machine": "engines.virtual_network:VirtualParty", "VirtualParty": "engines.virtual_network"},
     "engines.virtual_network": {
+        "MAX_LATENCY": "engines.faults",
         "FaultyNetwork": ":VirtualNetwork",
         "Machine": ":VirtualParty",
         "Watcher": ":FaultWatcher",
@@ -330,7 +331,11 @@ DEFINITIONS = {
     "learning.erm": {"majority": "data.datasets.split"},
     "mechanisms.log_odds": {"tosses": ":draw_rare_events"},
     "network.http.client": {"Traffic": ":TrafficCount"},
+    "network.http.connection": {"Owner": ":Listener"},
     "network.http.connection_limit": {"Place": ":HostPort", "Turns": ":ConnectionLimit"},
+    "network.http.server": dict.fromkeys(
+        ("ACCEPTED_AT_ONCE", "BACKLOG", "RECEIVE_BUFFER_BYTES", "SHUTDOWN_SECONDS"), "network.http.connection"
+    ),
     "network.learner": {"MANY": "engines.processes.learner", "main": "engines.processes.learner"},
     "network.peer_setup": {"Party": ":PeerSetup", "of_study": "engines.interface"},
     "network.peers": {"Watcher": ":HostWatcher"},

@@ -16,7 +16,7 @@ WAITING = (
     "end_to_end/test_known_problems.py",
     "engines/processes/test_launcher.py",
     "end_to_end/test_hosts.py",
-    "engines/processes/test_timekeeper.py",
+    "engines/processes/test_local_round_clock.py",
     "cli/test_shard.py",
 )
 """Files that wait for 20 s or more, roughly the longest first."""

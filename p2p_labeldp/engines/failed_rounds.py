@@ -11,10 +11,8 @@ from p2p_labeldp.events import Ended, Event, Outcome, Reason
 def missed_deadlines(facts: Iterable[Event], *, too_small: int = 0) -> int:
     """Counts the peers that missed a deadline or crashed, in a round in which none reported. Otherwise returns 0.
 
-    Args:
-        facts: Events of the round.
-        too_small: Number of peers whose cluster is too small even if all its members come. They are not counted, and
-            neither are peers that refuse the round by their policy.
+    Not counted are peers that refuse the round by their policy, and the ``too_small`` peers whose cluster is too small
+    even if all its members come.
     """
     ends = [event for event in facts if isinstance(event, Ended)]
     if any(end.outcome is Outcome.REPORTED for end in ends):

@@ -1,4 +1,4 @@
-"""Faults of a simulated round, as data.
+"""Faults of a simulated round as data, and what they do to a message.
 
 A party is the index of a peer, ``LEARNER``, or ``STRANGER``. Times are in seconds. ``start`` counts from the opening of
 the round.
@@ -6,12 +6,14 @@ the round.
 
 from __future__ import annotations
 
+import random
 from typing import TypeAlias
 
 import msgspec
 
 LEARNER = -1
 STRANGER = -2  # a malicious peer that is not part of the round
+MAX_LATENCY = 60.0  # seconds that faults can add, longer than every timeout; a Pareto distribution has no maximum
 
 
 class Fault(msgspec.Struct, frozen=True, kw_only=True, tag_field="fault"):
@@ -111,3 +113,61 @@ class Lie(Fault, frozen=True, tag="lie"):
 
 
 AnyFault: TypeAlias = Latency | Loss | Duplication | Reordering | Partition | Crash | Stop | Skew | SlowDisk | Lie
+
+
+class Links:
+    """Delays, repeats and loses messages. The arguments are those of ``VirtualNetwork``."""
+
+    def __init__(
+        self, rng: random.Random, latency: tuple[float, float], faults: list[AnyFault], ids: dict[int, bytes]
+    ) -> None:
+        self._rng = rng
+        self._least, self._spread = latency[0], latency[1] - latency[0]
+        self._latencies = [fault for fault in faults if isinstance(fault, Latency)]
+        self._losses = [fault.probability for fault in faults if isinstance(fault, Loss)]
+        self._duplications = [fault for fault in faults if isinstance(fault, Duplication)]
+        self._reorderings = [fault for fault in faults if isinstance(fault, Reordering)]
+        self._partitions = [
+            (fault, {ids[i] for i in fault.sources}, {ids[i] for i in fault.targets})
+            for fault in faults
+            if isinstance(fault, Partition)
+        ]
+
+    def arrivals(self) -> list[float]:
+        """Draws the seconds after which a request and its duplicates arrive."""
+        arrivals = [self.latency()]
+        for duplication in self._duplications:
+            if self._rng.random() < duplication.probability:
+                arrivals.append(arrivals[0] + duplication.seconds * self._rng.random())
+        return arrivals
+
+    def latency(self) -> float:
+        """Draws the seconds that a message takes."""
+        usual, added = self._least + self._spread * self._rng.random(), 0.0
+        for latency in self._latencies:
+            match latency.law:
+                case "exponential":
+                    added += self._rng.expovariate(1.0 / latency.seconds)
+                case "pareto":
+                    added += latency.seconds * self._rng.paretovariate(1.5)
+                case _:
+                    added += latency.seconds * self._rng.random()
+        for reordering in self._reorderings:
+            if self._rng.random() < reordering.probability:
+                added += reordering.seconds * self._rng.random()
+        return usual + min(added, MAX_LATENCY) if added else usual
+
+    def partitioned(self, sender: bytes, to: bytes, now: float) -> bool:
+        """Whether a partition keeps the messages of ``sender`` from ``to``."""
+        for cut, sources, targets in self._partitions:
+            if cut.start <= now < cut.start + cut.seconds and (
+                (sender in sources and to in targets) or (not cut.one_way and sender in targets and to in sources)
+            ):
+                return True
+        return False
+
+    def lost(self, sender: bytes, to: bytes, now: float) -> bool:
+        """Draws whether a message is lost."""
+        if not (self._partitions or self._losses):
+            return False  # most rounds have neither, and this is asked for every message
+        return self.partitioned(sender, to, now) or any(self._rng.random() < loss for loss in self._losses)

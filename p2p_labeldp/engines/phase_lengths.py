@@ -63,6 +63,12 @@ class Pace:
         return Deadlines(join=self.join, exchange=exchange, closing=closing, report=closing + self.report)
 
 
+def of_deadlines(ends: Deadlines) -> dict[str, float]:
+    """Returns the length of each phase, by its name."""
+    lengths = ends.join, ends.exchange - ends.join, ends.closing - ends.exchange, ends.report - ends.closing
+    return dict(zip(("join", "exchange", "closing", "report"), lengths, strict=True))
+
+
 def phases(
     *,
     peers: int,
@@ -74,13 +80,8 @@ def phases(
 ) -> Pace:
     """Returns the default gossip period and phase lengths for a number of peers.
 
-    Args:
-        peers: Number of peers in the round.
-        engine: ``processes`` or ``virtual``.
-        clusters: Number of clusters.
-        gossip_period: Configured gossip period in seconds. The length of the join phase depends on it.
-        cores: Number of cores. Default: those of this computer.
-        lossy: Whether messages can be lost or delayed.
+    ``engine`` is ``processes`` or ``virtual``. The length of the join phase depends on ``gossip_period``, if one is
+    configured. ``cores`` defaults to those of this computer. ``lossy`` says whether messages can be lost or delayed.
     """
     if gossip_period is not None:
         period = gossip_period

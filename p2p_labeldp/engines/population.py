@@ -80,7 +80,6 @@ def play(
         exchange: ``resample`` (Algorithm 2), or ``permute`` for a uniformly random permutation in each cluster, as by a
             trusted shuffler. The permutation sorts the members by a 64-bit random number each. Ties, which have a
             probability below s^2/2^65, are sorted by index.
-        num_classes: K, the number of classes.
 
     Raises:
         ConfigurationError: The arrays do not fit each other, or a label, id or flip probability is out of range.
@@ -137,11 +136,7 @@ def count_ones(
     Args:
         labels: True labels, shape (clusters, s), or (s,) if all clusters have the same labels, as in an audit. Can be a
             memory map.
-        flip_probability: Flip probability of all clusters.
-        clusters: Number of clusters.
-        seed: Seed of all random choices.
-        round_number: Number of the round. Different rounds have different random choices.
-        exchange: ``resample`` or ``permute``. A permutation does not change the counts.
+        exchange: As for ``play``. A permutation does not change the counts.
         first_cluster: Number of the first cluster, to compute a part of a larger population.
 
     Yields:
@@ -161,7 +156,23 @@ def count_ones(
             f"shape {true.shape} given; (s,) or ({clusters}, s) with s >= 1 is needed", field="labels"
         )
     threshold = randomized_response.flip_threshold(flip_probability)
-    return _stream(true, threshold, clusters, first_cluster, seed, round_number, exchange)
+    size = true.shape[-1]
+    per_block = max(1, CHUNK // size)
+    tiled = np.tile(true, per_block) if true.ndim == 1 else None
+
+    def words(first: int, part: slice) -> tuple[_Words, _Words]:
+        drawn = randomness.bulk_label_words(seed, first + part.start, part.stop - part.start, round_number)
+        return _words_of(drawn, slice(None))
+
+    def count(start: int) -> npt.NDArray[np.int64]:
+        block = min(per_block, clusters - start)
+        rows = tiled[: block * size] if tiled is not None else true[start : start + block].reshape(-1)
+        own = partial(words, (first_cluster + start) * size)
+        reports = flip_and_select(rows, own, size=size, threshold=threshold, exchange=exchange)[2]
+        counts: npt.NDArray[np.int32] = np.einsum("cs->c", reports.reshape(block, size).astype(np.int32))
+        return counts.astype(np.int64)  # einsum is faster than `sum` for many short rows
+
+    return (count(start) for start in range(0, clusters, per_block))
 
 
 def flip_and_select(
@@ -182,8 +193,6 @@ def flip_and_select(
         words: Returns the words that decide the flips and the selections of a slice of at most ``CHUNK`` peers.
         size: Number of members of each cluster.
         threshold: From ``flip_threshold``.
-        exchange: ``resample`` or ``permute``.
-        num_classes: K, the number of classes.
     """
     peers = labels.shape[-1]
     flipped, chosen = np.empty_like(labels), np.empty(peers, dtype=np.uint64)
@@ -205,32 +214,6 @@ def _first_members(peers: int, size: int) -> npt.NDArray[np.int32]:
 
 def _words_of(words: _Words, part: slice) -> tuple[_Words, _Words]:
     return words[part, FLIP_WORD], words[part, MATE_WORD]
-
-
-def _stream(
-    labels: npt.NDArray[np.uint8],
-    threshold: int,
-    clusters: int,
-    first_cluster: int,
-    seed: int,
-    round_number: int,
-    exchange: str,
-) -> Iterator[npt.NDArray[np.int64]]:
-    size = labels.shape[-1]
-    per_block = max(1, CHUNK // size)
-    tiled = np.tile(labels, per_block) if labels.ndim == 1 else None
-
-    def words(first: int, part: slice) -> tuple[_Words, _Words]:
-        drawn = randomness.bulk_label_words(seed, first + part.start, part.stop - part.start, round_number)
-        return _words_of(drawn, slice(None))
-
-    for start in range(0, clusters, per_block):
-        block = min(per_block, clusters - start)
-        true = tiled[: block * size] if tiled is not None else labels[start : start + block].reshape(-1)
-        own = partial(words, (first_cluster + start) * size)
-        reports = flip_and_select(true, own, size=size, threshold=threshold, exchange=exchange)[2]
-        # einsum is faster than `sum` for many short rows
-        yield np.einsum("cs->c", reports.reshape(block, size).astype(np.int32)).astype(np.int64)
 
 
 def _check_exchange(exchange: str) -> None:

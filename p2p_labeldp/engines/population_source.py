@@ -33,8 +33,6 @@ class PopulationSource:
 
     Args:
         cluster_size: Number of members, s.
-        flip_probability: Probability that a member flips its label.
-        seed: Seed of all random choices.
         exchange: ``resample``, or ``permute`` to test that an audit notices the wrong mechanism.
         first_round: Round number of the first draw, to keep apart sources that share a seed.
         drawn: Called after each batch of rounds with the number of rounds in it.

@@ -21,7 +21,8 @@ from p2p_labeldp import randomness
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.keys import KeyRing
-from p2p_labeldp.engines.faults import AnyFault, Latency, Loss
+from p2p_labeldp.engines import phase_lengths
+from p2p_labeldp.engines.faults import MAX_LATENCY, AnyFault, Latency, Loss
 from p2p_labeldp.engines.interface import (
     EngineResult,
     LocalRound,
@@ -31,7 +32,7 @@ from p2p_labeldp.engines.interface import (
     of_study,
     peer_specs,
 )
-from p2p_labeldp.engines.virtual_network import DEFAULT_LATENCY, MAX_LATENCY, Killed, VirtualNetwork
+from p2p_labeldp.engines.virtual_network import DEFAULT_LATENCY, Killed, VirtualNetwork
 from p2p_labeldp.errors import AuthenticationFailed, MalformedMessage
 from p2p_labeldp.events import Ended, Event, Flipped, Outcome, Reason
 from p2p_labeldp.protocol import manifest as manifests
@@ -91,15 +92,8 @@ def transparent_keys(secret: bytes) -> KeyRing:
 class Cast:
     """Keys, addresses and manifest of a round on an in-memory network.
 
-    Args:
-        learner: Id and address of the learner.
-        learner_keys: Keys with which the learner signs.
-        round_keys: Keys with which the learner opens reports.
-        envelope: The signed manifest.
-        opened: The verified manifest.
-        rings: Keys of the peers, in their order.
-        specs: Settings of the peers, in their order.
-        stranger: Keys that belong to no peer of the round.
+    The learner signs the manifest ``envelope`` with ``learner_keys``, and opens reports with ``round_keys``. ``rings``
+    and ``specs`` are the keys and settings of the peers, in their order. The keys ``stranger`` belong to no peer.
     """
 
     learner: Address
@@ -116,8 +110,7 @@ def cast(study: LocalRound) -> Cast:
     """Creates keys and addresses for a local run. They are the same in any process."""
     learner_keys, round_keys = transparent_keys(b"learner"), transparent_keys(b"round")
     manifest = study.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
-    if study.seed is not None:
-        # so that a seed determines the trace
+    if study.seed is not None:  # so that a seed determines the trace
         manifest = msgspec.structs.replace(manifest, nonce=study.seed.to_bytes(16, "big"))
     envelope = manifests.sign(manifest, learner_keys)
     learner = Address(learner_keys.peer_id, "learner", 1)
@@ -172,7 +165,7 @@ class _Round:
     """Starts the parties of a round, and stops the peers that leave."""
 
     def __init__(self, study: LocalRound, latency: tuple[float, float]) -> None:
-        self._study, self._cast = study, cast(study)
+        self._local, self._cast = study, cast(study)
         conditions, rng = study.conditions, self._generator(_LEAVING)
         faults: list[AnyFault] = [Loss(probability=conditions.message_loss)] if conditions.message_loss else []
         if conditions.delay:
@@ -183,10 +176,10 @@ class _Round:
         self._spent: set[int] = set()
 
     def _generator(self, purpose: int) -> random.Random:
-        return random.Random(randomness.study_word(self._study.seed, Stream.FAULTS, purpose))  # noqa: S311  no secret
+        return random.Random(randomness.study_word(self._local.seed, Stream.FAULTS, purpose))  # noqa: S311  no secret
 
     def play(self) -> EngineResult:
-        parties, network, ends = self._cast, self._network, self._study.terms.deadlines
+        parties, network, ends = self._cast, self._network, self._local.terms.deadlines
         collector = collector_for(parties.opened)(
             envelope=parties.envelope,
             opened=parties.opened,
@@ -195,8 +188,8 @@ class _Round:
             rng=self._generator(_LEARNER),
         )
         network.begin(collector, parties.learner)
-        for peer in range(len(self._study)):
-            network.at(joins_at(self._study.seed, peer), self._request_manifest, peer)
+        for peer in range(len(self._local)):
+            network.at(joins_at(self._local.seed, peer), self._request_manifest, peer)
         network.run(until=ends.report + GRACE_SECONDS + 1.0 + MAX_LATENCY)  # a late manifest sets a clock back
         for peer in sorted(self._without_manifest):
             network.facts.append(Ended(peer=peer, at=network.now, outcome=Outcome.UNREACHABLE))
@@ -204,12 +197,7 @@ class _Round:
             facts=network.facts,
             collected=collected(collector),
             messages=network.messages,
-            seconds={
-                "join": ends.join,
-                "exchange": ends.exchange - ends.join,
-                "closing": ends.closing - ends.exchange,
-                "report": ends.report - ends.closing,
-            },
+            seconds=phase_lengths.of_deadlines(ends),
             spent=frozenset(self._spent),
         )
 
@@ -218,9 +206,9 @@ class _Round:
         network, spec = self._network, self._cast.specs[peer]
         learner, sender = self._cast.learner.peer_id, self._cast.rings[peer].peer_id
         request = GetManifest(spec.host, spec.port)
-        if not self._study.conditions.affect_messages:
+        if not self._local.conditions.affect_messages:
             self._start(peer, network.request(learner, request, sender))
-        elif peer in self._without_manifest and network.now < self._study.terms.deadlines.report:
+        elif peer in self._without_manifest and network.now < self._local.terms.deadlines.report:
             network.call(sender, learner, request, partial(self._start, peer))
             network.at(network.now + silence(tries), self._request_manifest, peer, tries + 1)
 
@@ -233,7 +221,7 @@ class _Round:
         self._network.begin(
             of_study(spec, keys).peer(self._cast.opened),
             Address(keys.peer_id, spec.host, spec.port),
-            store=partial(self._store, peer) if self._study.conditions != _PERFECT else None,
+            store=partial(self._store, peer) if self._local.conditions != _PERFECT else None,
             skew=reply.elapsed - self._network.now,
         )
 

@@ -1,4 +1,4 @@
-"""The in-memory network, with a virtual clock. It can lose, delay and repeat messages, and crash or suspend parties.
+"""The in-memory network, with a virtual clock. It delivers messages, and runs, crashes or suspends parties.
 
 All random choices come from one generator in the order of events, so a seed always gives the same trace. A process that
 was suspended, or waited for its disk, then handles its backlog of messages and timers in random order.
@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Protocol
 
-from p2p_labeldp.engines.faults import AnyFault, Duplication, Latency, Loss, Partition, Reordering
+from p2p_labeldp.engines.faults import AnyFault, Links
 from p2p_labeldp.events import Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Persist, Send
@@ -25,7 +25,6 @@ from p2p_labeldp.protocol.messages import AnyMessage, Message
 from p2p_labeldp.protocol.stored_events import encode, exported
 
 DEFAULT_LATENCY = (0.001, 0.02)  # seconds one way, uniform
-MAX_LATENCY = 60.0  # seconds that faults can add, longer than every timeout; a Pareto distribution has no maximum
 _time = struct.Struct(">d").pack
 
 
@@ -47,23 +46,18 @@ class FaultWatcher(Protocol):
 
     def dies(self, party: bytes, effect: Effect) -> str | None:
         """Returns ``before`` or ``after`` if the party crashes at this effect, otherwise None."""
-        ...
 
     def died(self, party: bytes) -> None:
         """Called when a party has crashed."""
-        ...
 
     def happened(self, party: bytes, fact: Event) -> None:
         """Called with each event that a party persists or observes."""
-        ...
 
     def sent(self, party: bytes, to: bytes, message: AnyMessage, now: float) -> None:
         """Called when ``party`` sends a request."""
-        ...
 
     def replied(self, party: bytes, to: bytes, message: AnyMessage, reply: AnyMessage, now: float) -> None:
         """Called when ``party`` sends a reply. ``now`` is the time by its own clock."""
-        ...
 
 
 Tamper = Callable[[AnyMessage, bytes, Message | None], Message | None]
@@ -113,11 +107,9 @@ class VirtualNetwork:
     """In-memory network with a virtual clock and a heap of future events.
 
     Args:
-        rng: Source of all random choices.
         latency: Minimum and maximum seconds that a message takes in one direction, without faults.
-        faults: Faults to inject. Only latency, loss, duplication, reordering and partitions are used here.
+        faults: Faults to inject. Only those of ``Links`` are used here.
         places: Id of each party by its index, for partitions.
-        watcher: Observes the parties and decides when they crash.
     """
 
     def __init__(
@@ -136,22 +128,12 @@ class VirtualNetwork:
         self.unable_until: dict[bytes, float] = {}  # end of the last interval of ``held_up``, by the virtual clock
         self.held_up: dict[bytes, list[tuple[float, float]]] = {}  # when a party could do nothing, by its own clock
         self._rng = rng
-        self._least, self._spread = latency[0], latency[1] - latency[0]
+        self._links = Links(rng, latency, list(faults), places or {})
         self._watcher = watcher
         self._processes: dict[bytes, _Process] = {}
         self._heap: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
         self._count = itertools.count()  # events of the same time happen in the order of their scheduling
         self._trace: list[Event | tuple[float, bytes, type]] = []  # hashed on demand, which saves most rounds the time
-        faults, ids = list(faults), places or {}
-        self._latencies = [fault for fault in faults if isinstance(fault, Latency)]
-        self._losses = [fault.probability for fault in faults if isinstance(fault, Loss)]
-        self._duplications = [fault for fault in faults if isinstance(fault, Duplication)]
-        self._reorderings = [fault for fault in faults if isinstance(fault, Reordering)]
-        self._partitions = [
-            (fault, {ids[i] for i in fault.sources}, {ids[i] for i in fault.targets})
-            for fault in faults
-            if isinstance(fault, Partition)
-        ]
 
     def at(self, when: float, action: Callable[..., None], *given: Any) -> None:
         """Calls ``action(*given)`` at the virtual time ``when``."""
@@ -186,8 +168,6 @@ class VirtualNetwork:
         """Starts the simulated process of a peer or learner now. It replaces an earlier process of that party.
 
         Args:
-            machine: Its state machine.
-            address: Its address.
             store: Gets each event that it persists. By raising ``Killed``, the store crashes it before its next effect.
             skew: Seconds by which its clock is ahead.
             disk_seconds: Seconds that it needs to persist an event.
@@ -319,7 +299,8 @@ class VirtualNetwork:
     def reached(self, to: bytes, message: AnyMessage, sender: bytes) -> Message | None:
         """Delivers such a request at once, without loss. Returns the reply, or None if there is none."""
         process = self._processes.get(to)
-        if process is None or self.now < process.blocked_until or process.waiting or self._partitioned(sender, to):
+        cut_off = self._links.partitioned(sender, to, self.now)
+        if process is None or self.now < process.blocked_until or process.waiting or cut_off:
             return None
         reply = process.machine.receive(message, sender, self._clock(process))
         self.messages += 2
@@ -332,35 +313,7 @@ class VirtualNetwork:
     def inject(self, sender: bytes, to: bytes, message: AnyMessage) -> None:
         """Sends a message of a malicious party, whose reply is ignored."""
         self.messages += 1
-        self.at(self.now + self._latency(), self._arrive, _Request(sender, to, message, None))
-
-    def _latency(self) -> float:
-        usual, added = self._least + self._spread * self._rng.random(), 0.0
-        for latency in self._latencies:
-            match latency.law:
-                case "exponential":
-                    added += self._rng.expovariate(1.0 / latency.seconds)
-                case "pareto":
-                    added += latency.seconds * self._rng.paretovariate(1.5)
-                case _:
-                    added += latency.seconds * self._rng.random()
-        for reordering in self._reorderings:
-            if self._rng.random() < reordering.probability:
-                added += reordering.seconds * self._rng.random()
-        return usual + min(added, MAX_LATENCY) if added else usual
-
-    def _partitioned(self, sender: bytes, to: bytes) -> bool:
-        for cut, sources, targets in self._partitions:
-            if cut.start <= self.now < cut.start + cut.seconds and (
-                (sender in sources and to in targets) or (not cut.one_way and sender in targets and to in sources)
-            ):
-                return True
-        return False
-
-    def _lost(self, sender: bytes, to: bytes) -> bool:
-        if not (self._partitions or self._losses):
-            return False  # most rounds have neither, and this is asked for every message
-        return self._partitioned(sender, to) or any(self._rng.random() < probability for probability in self._losses)
+        self.at(self.now + self._links.latency(), self._arrive, _Request(sender, to, message, None))
 
     def _send(self, process: _Process, send: Send) -> None:
         """Sends a request. The sender gets exactly one result by the timeout: a reply or a failure."""
@@ -391,13 +344,9 @@ class VirtualNetwork:
 
     def _transmit(self, request: _Request) -> None:
         self.messages += 1
-        arrivals = [self._latency()]
-        for duplication in self._duplications:
-            if self._rng.random() < duplication.probability:
-                arrivals.append(arrivals[0] + duplication.seconds * self._rng.random())
         in_time = False
-        for latency in arrivals:
-            if not self._lost(request.sender, request.to):
+        for latency in self._links.arrivals():
+            if not self._links.lost(request.sender, request.to, self.now):
                 self.at(self.now + latency, self._arrive, request)
                 in_time |= self.now + latency < request.expires
         if not in_time:
@@ -406,14 +355,14 @@ class VirtualNetwork:
     def _arrive(self, request: _Request) -> None:
         process = self._processes.get(request.to)
         if process is None:
-            self._finish_in(self._latency(), request, "unreachable")
+            self._finish_in(self._links.latency(), request, "unreachable")
         else:
             self._when_unblocked(process, self._handle_request, request)
         self._time_out(request)
 
     def _handle_request(self, process: _Process, request: _Request) -> None:
         self._trace.append((self.now, request.to, type(request.message)))
-        clock, way_back = self._clock(process), self._latency()
+        clock, way_back = self._clock(process), self._links.latency()
         reply = process.machine.receive(request.message, request.sender, clock)
         delay = self._run_effects(process)
         if delay is None:
@@ -430,5 +379,5 @@ class VirtualNetwork:
         self.messages += 1
         if self._watcher is not None:
             self._watcher.replied(request.to, request.sender, request.message, reply, clock)
-        if not self._lost(request.to, request.sender):
+        if not self._links.lost(request.to, request.sender, self.now):
             self._finish_in(way_back, request, reply)

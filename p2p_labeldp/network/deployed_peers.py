@@ -91,13 +91,8 @@ async def run_to_outcomes(
 ) -> None:
     """Runs peers until each one has an outcome. If it is cancelled, their rounds stay in their state files.
 
-    Args:
-        parties: Keys, example and settings of each peer.
-        stopped: Ends the round early when it is set. Peers that have not reported then abstain.
-        tell: Called with every event, unless it is None.
-        ended: Called once for each peer, with its outcome.
-        operator: Address at which health checks and metrics are served, if any.
-        tls: Certificates for TLS, if any.
+    ``tell`` gets every event, and ``ended`` the outcome of each peer, once. Health checks and metrics are served at
+    ``operator``. The other arguments are those of ``run_peers``.
     """
     missing = {party.name for party in parties}
 
@@ -119,5 +114,5 @@ def epsilon_of(guarantee: Guaranteed) -> float:
     if guarantee.epsilon is not None:
         return guarantee.epsilon
     assert guarantee.flip_probability is not None
-    terms = guarantee.size, guarantee.holding_minimum, guarantee.flip_probability, guarantee.delta
-    return planning.roster_epsilon(*terms, num_classes=guarantee.num_classes)
+    parameters = guarantee.size, guarantee.holding_minimum, guarantee.flip_probability, guarantee.delta
+    return planning.roster_epsilon(*parameters, num_classes=guarantee.num_classes)

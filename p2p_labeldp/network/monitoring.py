@@ -17,9 +17,11 @@ from prometheus_client import CollectorRegistry, Counter, Gauge, generate_latest
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Answered, Ended, Event, Rejected, Traffic
 from p2p_labeldp.network.host import Host, Sink
-from p2p_labeldp.network.http.client import TrafficCount as Sent
+from p2p_labeldp.network.http.client import TrafficCount
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
+SHUTDOWN_SECONDS = 0.2  # for unfinished responses; then open connections are closed
+KEEPALIVE_SECONDS = 15.0
 
 
 class Metrics:
@@ -54,21 +56,12 @@ class Metrics:
             case _ if not isinstance(fact, Answered | Traffic):  # answers are private; traffic has its own metrics
                 self._steps.labels(type(fact).__name__.lower()).inc()
 
-    def page(self, *, records: int, sent: Sent) -> bytes:
-        """Returns all metrics in Prometheus' text format.
-
-        Args:
-            records: Number of known peer records.
-            sent: Traffic of the process' client.
-        """
+    def page(self, *, records: int, sent: TrafficCount) -> bytes:
+        """Returns all metrics, with the number of known peer ``records`` and the traffic of the process' client."""
         self._records.set(records)
         self._requests.set(sent.messages_sent)
         self._bytes.set(sent.bytes_sent)
         return generate_latest(self._registry)
-
-
-SHUTDOWN_SECONDS = 0.2  # for unfinished responses; then open connections are closed
-KEEPALIVE_SECONDS = 15.0
 
 
 class Operator:
@@ -85,11 +78,7 @@ class Operator:
         self._hosts.append(host)
 
     async def start(self, host: str, port: int) -> int:
-        """Starts the server and returns its port.
-
-        Raises:
-            ConfigurationError: The address can't be used.
-        """
+        """Starts the server and returns its port. Raises ``ConfigurationError`` if the address can't be used."""
         self._web = web.Server(self._answer, access_log=None, keepalive_timeout=KEEPALIVE_SECONDS)
         try:
             self._listener = await asyncio.get_running_loop().create_server(self._web, host, port)

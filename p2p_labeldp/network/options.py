@@ -1,6 +1,6 @@
 """Reads the options of a peer or learner, for the commands and for Python programs. Errors name the option.
 
-``--help`` imports this module, so each function imports what it needs.
+``--help`` imports this module, so each function imports what it needs. All raise ``ConfigurationError``.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.tls import Tls
@@ -26,11 +26,7 @@ _FLAGS = {
 
 
 def keys_of(file: str) -> tuple[bytes, str]:
-    """Returns the secret in a key file, and the id (hex) that derives from it.
-
-    Raises:
-        ConfigurationError: The file cannot be read or is not a key file.
-    """
+    """Returns the secret in a key file, and the id (hex) that derives from it."""
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.randomness import Secret
 
@@ -46,13 +42,8 @@ def keys_of(file: str) -> tuple[bytes, str]:
 
 
 def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
-    """Returns the enrolment in a file, and the id of the key that signed it.
-
-    Raises:
-        ConfigurationError: The file cannot be read, is not an enrolment, or is that of another peer.
-    """
+    """Returns the enrolment of ``expected_peer`` in a file, and the id of the key that signed it."""
     from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.errors import ProtocolError
     from p2p_labeldp.protocol import admission
 
     try:
@@ -83,11 +74,7 @@ def policy_of(
     minimum_size: int,
     enrolment_key: str | None = None,
 ) -> Policy:
-    """Builds a peer's policy from its command-line options: the limits that a round must meet for it to take part.
-
-    Raises:
-        ConfigurationError: A limit is impossible. The message names its option.
-    """
+    """Builds a peer's policy from its command-line options: the limits that a round must meet for it to take part."""
     from p2p_labeldp.protocol.peer.policy import Policy
 
     pinned = None if enrolment_key is None else peer_id(enrolment_key, field="--enrolment-key")
@@ -103,11 +90,7 @@ def policy_of(
 
 
 def tls_of(certificate: str | None, key: str | None, authority: str | None) -> Tls | None:
-    """Loads the TLS certificate, key and authority from their files. Returns None if no file is given.
-
-    Raises:
-        ConfigurationError: Only some of the options are given, or a file is invalid.
-    """
+    """Loads the TLS certificate, key and authority from their files. Returns None if no file is given."""
     if certificate is None and key is None and authority is None:
         return None
     if certificate is None or key is None or authority is None:
@@ -120,27 +103,17 @@ def tls_of(certificate: str | None, key: str | None, authority: str | None) -> T
 
 
 def bind_of(address: str | None) -> str | None:
-    """Checks the option ``--bind`` and returns it.
-
-    Raises:
-        ConfigurationError: The value is not a host name or IP address.
-    """
+    """Returns the option ``--bind``, which must be a host name or an IP address."""
     if address is not None:
         from p2p_labeldp.protocol.address import authority
 
-        try:
+        with renaming_field({"address": "--bind"}):
             authority(address, 1)
-        except ConfigurationError as exc:
-            raise ConfigurationError(str(exc).removeprefix("address: "), field="--bind") from exc
     return address
 
 
 def peer_id(text: str, *, field: str) -> bytes:
-    """Parses a peer id, or the id in ``id@host:port``.
-
-    Raises:
-        ConfigurationError: The text is not an id of 64 hexadecimal digits.
-    """
+    """Parses a peer id, or the id in ``id@host:port``."""
     try:
         found = bytes.fromhex(text.partition("@")[0])
     except ValueError:
@@ -154,7 +127,5 @@ def address_of(text: str, field: str) -> Address:
     """Parses an option of the form ``id@host:port``."""
     from p2p_labeldp.protocol.address import Address
 
-    try:
+    with renaming_field({"address": field}):
         return Address.parse(text)
-    except ConfigurationError as exc:
-        raise ConfigurationError(str(exc).removeprefix("address: "), field=field) from exc

@@ -27,14 +27,11 @@ class PeerSetup:
     """Setup of one peer, the same for every kind of network.
 
     Args:
-        keys: The peer's keys.
         coins: Source of the peer's random choices.
-        example: Its features and label.
         label_space: The classes that the round must have.
         host: Host at which other peers reach it.
         port: Port at which it listens and is reached; 0 for any free port.
         bind: Address to listen on. By default this is ``host``.
-        learner: The learner whose rounds it joins.
         contacts: Addresses of the peers that it asks first to find its cluster.
         ordinal: Its index in a local run.
         study: True if it joins only local runs, False if it joins only real rounds.
@@ -76,11 +73,7 @@ class PeerSetup:
         return None if past is None or past.unfinished else past.outcome
 
     def left_behind(self, now: float) -> list[Event]:
-        """Returns the events to persist for a round in which this peer crashed. Empty unless that round is over.
-
-        Args:
-            now: Unix seconds.
-        """
+        """Returns the events to persist for a round in which this peer crashed, if it is over at Unix time ``now``."""
         past = self._unfinished_round()
         if past is None or now <= past.joined.over_by + ALLOWED_SKEW_SECONDS:
             return []
@@ -90,12 +83,7 @@ class PeerSetup:
         """Returns the events to persist and publish, in order, for a peer that ends without joining a round.
 
         The outcome comes last. If the peer crashed in an earlier round, this outcome ends that round, and later starts
-        do not resume it.
-
-        Args:
-            outcome: Outcome of the peer. It becomes ``failed`` (``no_receipt``) if the peer sent a report in the
-                earlier round.
-            reason: Reason of the outcome.
+        do not resume it. It becomes ``failed`` (``no_receipt``) if the peer sent a report in that round.
         """
         past = self._unfinished_round()
         if past is None:
@@ -106,12 +94,9 @@ class PeerSetup:
         return self._end_round(past, EndedIn(peer=self.name, at=at, outcome=outcome, reason=reason, round_id=round_id))
 
     def patience(self, now: float, *, usual: float) -> float:
-        """Returns how many seconds to wait for the learner. After a crash, the peer waits at most until the interrupted
-        round is over, plus a margin for clock skew.
+        """Returns how many seconds to wait for the learner from Unix time ``now``; at most ``usual``.
 
-        Args:
-            now: Unix seconds.
-            usual: Seconds for a peer that did not crash.
+        After a crash, the peer waits at most until the interrupted round is over, plus a margin for clock skew.
         """
         past = self._unfinished_round()
         if past is None:

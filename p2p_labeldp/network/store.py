@@ -22,13 +22,12 @@ round and roster. Otherwise it releases its label a second time.
 
 from __future__ import annotations
 
-import dataclasses
 import json
 import os
 import sqlite3
 from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
@@ -126,14 +125,14 @@ class Store:
                 os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_RDWR, 0o600))
             self._db = sqlite3.connect(path, isolation_level=None, timeout=0.0)
         except (OSError, sqlite3.Error) as exc:
-            raise ConfigurationError(f"{str(path)!r} can't be opened: {exc}", field="--state") from exc
+            raise _unusable(path, f"can't be opened: {exc}") from exc
         try:
             self.state_id = self._open(peer_id)
         except sqlite3.Error as exc:
             self._db.close()
             if "locked" in str(exc):
                 raise InUse(f"{str(path)!r} is in use by another instance of this peer", field="--state") from exc
-            raise ConfigurationError(f"{str(path)!r} is not a state file: {exc}", field="--state") from exc
+            raise _unusable(path, f"is not a state file: {exc}") from exc
         except ConfigurationError:
             self._db.close()
             raise
@@ -146,9 +145,7 @@ class Store:
         [tables] = db.execute("SELECT count(*) FROM sqlite_master").fetchone()
         empty = not tables  # the file is new, or its creation was interrupted
         if db.execute("PRAGMA application_id").fetchone()[0] != (0 if empty else APPLICATION_ID):
-            raise ConfigurationError(
-                f"{str(self.path)!r} is a database of another program; choose another file", field="--state"
-            )
+            raise _unusable(self.path, "is a database of another program; choose another file")
         db.execute("PRAGMA fullfsync=ON")  # otherwise macOS leaves a release in the drive's cache
         db.execute("PRAGMA journal_mode=WAL")
         db.execute("PRAGMA synchronous=FULL")
@@ -156,11 +153,8 @@ class Store:
         with self._transaction():
             version = db.execute("PRAGMA user_version").fetchone()[0]
             if version > SCHEMA_VERSION:
-                raise ConfigurationError(
-                    f"{str(self.path)!r} has version {version}; this program reads versions up to {SCHEMA_VERSION}; "
-                    "update p2p-labeldp",
-                    field="--state",
-                )
+                readable = f"this program reads versions up to {SCHEMA_VERSION}"
+                raise _unusable(self.path, f"has version {version}; {readable}; update p2p-labeldp")
             for script in _MIGRATIONS[version:]:
                 for statement in filter(str.strip, script.split(";")):
                     db.execute(statement)
@@ -170,10 +164,7 @@ class Store:
                 db.execute(f"PRAGMA application_id={APPLICATION_ID}")
             owner, state_id = db.execute("SELECT peer_id, state_id FROM owner").fetchone()
             if owner != peer_id:
-                raise ConfigurationError(
-                    f"{str(self.path)!r} is the state file of peer {owner[:16]}; each key needs its own state file",
-                    field="--state",
-                )
+                raise _unusable(self.path, f"is the state file of peer {owner[:16]}; each key needs its own state file")
         db.execute("PRAGMA wal_checkpoint(TRUNCATE)")  # ``read_receipt`` cannot see the write-ahead log
         return str(state_id)
 
@@ -210,7 +201,7 @@ class Store:
         try:
             return [stored_events.decode(row[0]) for row in self._db.execute("SELECT fact FROM log ORDER BY n")]
         except (msgspec.DecodeError, sqlite3.Error) as exc:
-            raise ConfigurationError(f"{str(self.path)!r} can't be read: {exc}", field="--state") from exc
+            raise _unusable(self.path, f"can't be read: {exc}") from exc
 
     def __call__(self, fact: Event) -> None:
         """Writes an event to disk before it returns, if a restart needs the event.
@@ -275,12 +266,8 @@ class Store:
 
     def _joined(self) -> bytes | None:
         """Returns the id of the last round that the peer joined, or None."""
-        row = self._db.execute("SELECT fact FROM log WHERE kind = 'JoinedAs' ORDER BY n DESC LIMIT 1").fetchone()
-        if row is None:
-            return None
-        event = stored_events.decode(row[0])
-        assert isinstance(event, JoinedAs)
-        return event.round_id
+        joined = _latest(self._db, JoinedAs)
+        return None if joined is None else joined.round_id
 
     def forget(self) -> None:
         """Erases the log. Call it when the results of the round are saved elsewhere. The ledger stays."""
@@ -291,6 +278,17 @@ class Store:
     def close(self) -> None:
         """Closes and unlocks the file."""
         self._db.close()
+
+
+def _unusable(path: Path, why: str, option: str = "--state") -> ConfigurationError:
+    return ConfigurationError(f"{str(path)!r} {why}", field=option)
+
+
+def _latest(db: sqlite3.Connection, kind: type[Entry]) -> Entry | None:
+    """Returns the last event of a kind in the log, or None."""
+    row = db.execute("SELECT fact FROM log WHERE kind = ? ORDER BY n DESC LIMIT 1", (kind.__name__,)).fetchone()
+    event = None if row is None else stored_events.decode(row[0])
+    return event if isinstance(event, kind) else None
 
 
 def _entries(db: sqlite3.Connection, kind: type[Entry]) -> list[Entry]:
@@ -306,11 +304,9 @@ def _releases(db: sqlite3.Connection) -> list[Flipped | Summed]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class KeptReceipt:
-    """Receipt for a peer's report in its last round.
+    """Receipt for a peer's report in its last round. Ids are hex.
 
     Args:
-        peer_id: Id of the peer, hex.
-        round_id: Id of the round, hex.
         receipt: The receipt as the learner signed it.
         flips: Flip probabilities with which the label was released in that round, by roster (hex).
         sums: Epsilons of the masked sums that included the label in that round, by roster (hex).
@@ -322,9 +318,9 @@ class KeptReceipt:
     round_id: str
     receipt: bytes
     flips: dict[str, float]
-    sums: dict[str, float] = dataclasses.field(default_factory=dict)
+    sums: dict[str, float] = field(default_factory=dict)
     label_id: str = ""
-    ledger: Ledger = dataclasses.field(default_factory=Ledger, compare=False)
+    ledger: Ledger = field(default_factory=Ledger, compare=False)
 
 
 def read_receipt(path: Path) -> KeptReceipt:
@@ -333,25 +329,20 @@ def read_receipt(path: Path) -> KeptReceipt:
     Raises:
         ConfigurationError: The file is not a state file, or the peer's last round ended without a report.
     """
-    field, db = "--receipt", None
     try:
-        db = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro&immutable=1", uri=True)
-        if db.execute("PRAGMA application_id").fetchone()[0] != APPLICATION_ID:
-            raise ConfigurationError(f"{str(path)!r} is not a state file", field=field)
-        [peer_id] = db.execute("SELECT peer_id FROM owner").fetchone()
-        rows = db.execute("SELECT fact FROM log WHERE kind = 'EndedIn' ORDER BY n DESC LIMIT 1").fetchall()
-        ended = stored_events.decode(rows[0][0]) if rows else None
-        if not isinstance(ended, EndedIn) or not ended.receipt:
-            why = "the peer has not finished a round"
-            if isinstance(ended, EndedIn):
+        with closing(sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro&immutable=1", uri=True)) as db:
+            if db.execute("PRAGMA application_id").fetchone()[0] != APPLICATION_ID:
+                raise _unusable(path, "is not a state file", "--receipt")
+            [peer_id] = db.execute("SELECT peer_id FROM owner").fetchone()
+            ended = _latest(db, EndedIn)
+            if ended is None:
+                raise _unusable(path, "contains no receipt: the peer has not finished a round", "--receipt")
+            if not ended.receipt:
                 why = f"the peer's last round ended as {ended.outcome.value!r}"
-            raise ConfigurationError(f"{str(path)!r} contains no receipt: {why}", field=field)
-        releases = _releases(db)
+                raise _unusable(path, f"contains no receipt: {why}", "--receipt")
+            releases = _releases(db)
     except (sqlite3.Error, ValueError, TypeError) as exc:  # a null character in the path; an unknown event or column
-        raise ConfigurationError(f"{str(path)!r} is not a state file: {exc}", field=field) from exc
-    finally:
-        if db is not None:
-            db.close()
+        raise _unusable(path, f"is not a state file: {exc}", "--receipt") from exc
     last = [release for release in releases if release.round_id == ended.round_id.hex()]
     return KeptReceipt(
         peer_id=peer_id,
@@ -374,16 +365,12 @@ def open_beside(
     another_roster: bool = False,
     label_budget: float | None = None,
 ) -> Store:
-    """Opens the state file that belongs to a key file. The key's first use creates it.
+    """Opens the state file that belongs to a key file. The key's first use creates it. See also ``Store``.
 
     Args:
-        key: The key file.
-        peer_id: Id that derives from the key, hex.
         state: The state file. Default: ``KEY.state``.
         used: File that records which state file belongs to the key. Default: ``KEY.used``.
         new_state: Accept another or a new state file, because the key's own is lost.
-        another_roster: Whether the same flipped label may be released again in another roster.
-        label_budget: Largest total epsilon of a label; see ``Ledger``.
 
     Raises:
         ConfigurationError: The key was used with another state file.

@@ -19,9 +19,8 @@ from p2p_labeldp.errors import ConfigurationError
 class Tls:
     """TLS settings of one party.
 
-    Args:
-        server: Presents the party's certificate.
-        client: Trusts only the round's authority, and checks the name or address of the host.
+    ``server`` presents its certificate. ``client`` trusts only the round's authority, and checks the host's name or
+    address.
     """
 
     server: ssl.SSLContext

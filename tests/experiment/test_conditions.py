@@ -13,7 +13,7 @@ from p2p_labeldp import config, experiment
 from p2p_labeldp.cli import main
 from p2p_labeldp.config import Conditions
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.virtual_network import VirtualNetwork
+from p2p_labeldp.engines.faults import Links
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Ended, Joined, Outcome
 from p2p_labeldp.reports import summary
@@ -39,9 +39,9 @@ def test_conditions_of_zero_change_neither_the_hash_nor_the_result():
 def test_requests_and_replies_are_lost_and_delayed_as_configured(study_of, monkeypatch):
     """Of over 1,000 messages. Each tolerance is more than five standard errors, so the test fails for 1 seed in 1e6."""
     lost, latencies = [], []
-    for name, seen in (("_lost", lost), ("_latency", latencies)):
-        draw = getattr(VirtualNetwork, name)
-        monkeypatch.setattr(VirtualNetwork, name, lambda *given, d=draw, s=seen: s.append(d(*given)) or s[-1])
+    for name, seen in (("lost", lost), ("latency", latencies)):
+        draw = getattr(Links, name)
+        monkeypatch.setattr(Links, name, lambda *given, d=draw, s=seen: s.append(d(*given)) or s[-1])
     played = virtual.play(replace(study_of(seed=2, sizes=(50,)), conditions=Conditions(message_loss=0.2, delay=0.3)))
     assert len(lost) == played.messages > 1000
     assert statistics.fmean(lost) == pytest.approx(0.2, abs=0.07)

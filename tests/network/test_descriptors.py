@@ -56,10 +56,10 @@ async def complaints(server, place):
     return known, heard[0]
 
 
-@pytest.mark.parametrize("at_once", [http.server.ACCEPTED_AT_ONCE, http.server.BACKLOG])
+@pytest.mark.parametrize("at_once", [http.connection.ACCEPTED_AT_ONCE, http.connection.BACKLOG])
 async def test_without_file_descriptors_a_server_logs_only_a_few_errors_per_attempt(monkeypatch, at_once):
     """Control: a server that accepts its whole backlog at once logs about one error for each place in it."""
-    monkeypatch.setattr(http.server, "ACCEPTED_AT_ONCE", at_once)
+    monkeypatch.setattr(http.connection, "ACCEPTED_AT_ONCE", at_once)
     monkeypatch.setattr(asyncio.constants, "ACCEPT_RETRY_DELAY", 0.01)
     async with listening() as (server, ben):
         known, first = await complaints(server, ben)
@@ -71,7 +71,7 @@ async def test_without_file_descriptors_a_server_logs_only_a_few_errors_per_atte
 async def test_the_backlog_keeps_its_full_length():
     async with listening() as (server, _):
         assert [room_of(listener) for listener in server._listener.sockets] == [
-            min(http.server.BACKLOG, kernels_most())
+            min(http.connection.BACKLOG, kernels_most())
         ]
     with socket.create_server(("127.0.0.1", 0), backlog=1) as narrow:  # the control
         assert room_of(narrow) == 1

@@ -106,7 +106,7 @@ class Round(VirtualNetwork):
     """One round of a schedule. The learner only hands out rosters and timetables; no delay is random."""
 
     def __init__(self, schedule: Schedule, selected: int) -> None:
-        super().__init__(rng=InOrder(0), watcher=self)
+        super().__init__(rng=InOrder(0), latency=(schedule.link, schedule.link), watcher=self)
         self.schedule = schedule
         self.sends: list[tuple[float, int, int, str]] = []  # between peers; a label request is listed as a probe
         self._free_at: dict[bytes, float] = {}  # end of each send queue
@@ -182,9 +182,6 @@ class Round(VirtualNetwork):
         skew = schedule.clocks[schedule.group(number)]
         self.begin(peer, address, store=setup.store, skew=skew, disk_seconds=schedule.disk)
         return peer.directory.find(address.peer_id).envelope
-
-    def _latency(self) -> float:
-        return self.schedule.link
 
     def _send(self, process, send) -> None:
         sender = process.address.peer_id

@@ -58,8 +58,6 @@ class MemoryStore:
                 self._log = [
                     event for event in self._log if not isinstance(event, OpenedWith | Heard | Replied | StepEnded)
                 ]
-            case _:
-                pass
         self._log.append(fact)
 
     def _joined(self) -> bytes | None:

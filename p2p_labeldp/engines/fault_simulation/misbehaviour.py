@@ -54,7 +54,6 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
-from p2p_labeldp.protocol.report import answer_info
 from p2p_labeldp.protocol.roster import OpenedRoster
 
 OF_PEERS = (
@@ -103,26 +102,26 @@ def _change_replies(run: _Run, party: bytes, tamper: Tamper) -> None:
 
 
 class _MaliciousPeer:
-    def __init__(self, play: _Run, party: int, rng: random.Random) -> None:
-        self.play, self.rng = play, rng
-        self.keys = play.cast.stranger if party == STRANGER else play.cast.rings[party]
+    def __init__(self, run: _Run, party: int, rng: random.Random) -> None:
+        self.run, self.rng = run, rng
+        self.keys = run.cast.stranger if party == STRANGER else run.cast.rings[party]
         self.party = party
-        self.ends = play.cast.opened.manifest.deadlines
-        self.round_id = play.cast.opened.round_id
+        self.ends = run.cast.opened.manifest.deadlines
+        self.round_id = run.cast.opened.round_id
 
     def _schedule(self, count: int, start: float, end: float, action: Callable[[], None]) -> None:
         for _ in range(count):
-            self.play.network.at(self.rng.uniform(start, end), action)
+            self.run.network.at(self.rng.uniform(start, end), action)
 
     def _random_peer(self) -> bytes:
-        return self.rng.choice(self.play.cast.rings).peer_id
+        return self.rng.choice(self.run.cast.rings).peer_id
 
     def _send(self, to: bytes, message: AnyMessage) -> None:
-        self.play.network.inject(self.keys.peer_id, to, message)
+        self.run.network.inject(self.keys.peer_id, to, message)
 
     def _roster(self) -> OpenedRoster | None:
         """Returns this peer's roster, or another roster if none lists this peer; None if there are no rosters yet."""
-        signed = [rosters.reopen(roster.envelope, keys=self.keys) for roster in self.play.collector.rosters.values()]
+        signed = [rosters.reopen(roster.envelope, keys=self.keys) for roster in self.run.collector.rosters.values()]
         mine = [roster for roster in signed if self.keys.peer_id in roster.members]
         return next(iter(mine or signed), None)
 
@@ -137,21 +136,22 @@ class _MaliciousPeer:
         if roster is None:
             return
         round_id = round_id or self.round_id
-        manifest = self.play.cast.opened.manifest
+        manifest = self.run.cast.opened.manifest
         label = bytes([self.rng.randrange(2)])
-        box = self.keys.seal(manifest.round_key, label, info=answer_info(round_id, roster.digest, self.keys.peer_id))
-        features = (self.rng.random(),) * self.play.cast.opened.clustering.dimension
+        info = report.answer_info(round_id, roster.digest, self.keys.peer_id)
+        answer = self.keys.seal(manifest.round_key, label, info=info)
+        features = (self.rng.random(),) * self.run.cast.opened.clustering.dimension
         sealed = self.keys.seal(
             manifest.round_key,
-            msgspec.msgpack.encode(report.ReportContent(features, box)),
+            msgspec.msgpack.encode(report.ReportContent(features, answer)),
             info=report.report_info(round_id, roster.digest, self.keys.peer_id),
         )
-        self._send(self.play.cast.learner.peer_id, Report(round_id, roster.digest, sealed))
+        self._send(self.run.cast.learner.peer_id, Report(round_id, roster.digest, sealed))
 
     def _record(self) -> bytes:
         record = PeerRecord(
             round_id=self.round_id,
-            cluster=self.rng.randrange(self.play.cast.opened.clustering.count),
+            cluster=self.rng.randrange(self.run.cast.opened.clustering.count),
             host=f"lie-{self.rng.randrange(3)}",
             port=1,
             sealing_key=self.keys.sealing_public,
@@ -181,7 +181,7 @@ class _MaliciousPeer:
         def other(message: AnyMessage, _sender: bytes, reply: Message | None) -> Message | None:
             return RosterReply(self.rng.randbytes(80)) if isinstance(message, GetRoster) else reply
 
-        _change_replies(self.play, self.keys.peer_id, other)
+        _change_replies(self.run, self.keys.peer_id, other)
         self._schedule(6, self.ends.join, self.ends.closing, lambda: self._ask(digest=self.rng.randbytes(32)))
         self._schedule(6, self.ends.exchange, self.ends.closing, lambda: self._ready(digest=self.rng.randbytes(32)))
 
@@ -199,7 +199,7 @@ class _MaliciousPeer:
                 (reply, reply, Done(), Answer(bytes_), Offer((bytes_,), bytes_), Receipt(bytes_), Refusal("no"))
             )
 
-        _change_replies(self.play, self.keys.peer_id, nonsense)
+        _change_replies(self.run, self.keys.peer_id, nonsense)
 
         def send_garbage() -> None:
             noise = self.rng.randbytes(self.rng.randrange(1, 200))
@@ -219,9 +219,9 @@ class _MaliciousPeer:
         self._schedule(FLOOD // 4, 0.5, self.ends.report, push_nothing)
 
     def silent(self) -> None:
-        others = [self.play.cast.learner.peer_id, *(ring.peer_id for ring in self.play.cast.rings)]
+        others = [self.run.cast.learner.peer_id, *(ring.peer_id for ring in self.run.cast.rings)]
         ignored = {peer_id for peer_id in others if self.rng.random() < 0.5}
-        _change_replies(self.play, self.keys.peer_id, lambda _, sender, reply: None if sender in ignored else reply)
+        _change_replies(self.run, self.keys.peer_id, lambda _, sender, reply: None if sender in ignored else reply)
 
     def double_asks(self) -> None:
         self._schedule(30, self.ends.join, self.ends.closing, self._ask)
@@ -235,8 +235,8 @@ class _MaliciousPeer:
         self._schedule(4, self.ends.closing, self.ends.report, lambda: self._report(round_id=old))
 
         def replay() -> None:
-            if self.play.overheard:
-                to, message = self.rng.choice(self.play.overheard)
+            if self.run.overheard:
+                to, message = self.rng.choice(self.run.overheard)
                 self._send(to, message)
 
         self._schedule(40, self.ends.join, self.ends.report, replay)

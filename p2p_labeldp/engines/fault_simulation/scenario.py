@@ -14,6 +14,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.engines.fault_simulation import presets
 from p2p_labeldp.engines.faults import AnyFault
 from p2p_labeldp.engines.interface import LocalRound
+from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol.manifest import Deadlines
 from p2p_labeldp.protocol.round_parameters import RoundParameters
 from p2p_labeldp.randomness import Stream
@@ -27,13 +28,7 @@ WORLD, NETWORK, LIARS, COLLECTOR, COINS = range(10, 15)  # separate random strea
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scenario:
-    """A round to simulate.
-
-    Args:
-        seed: Seed of all random choices.
-        study: The peers and the parameters of the round.
-        faults: Faults to inject: all that were drawn from the seed, or a subset.
-    """
+    """A round to simulate. ``faults`` are all that were drawn from the seed, or a subset."""
 
     seed: int
     study: LocalRound
@@ -55,6 +50,17 @@ class ScenarioResult(msgspec.Struct, frozen=True, kw_only=True):
     shifts: list[tuple[int, int]]
     """A pair for each honest peer that selected a member: the roster's size, and the distance between the two (the
     member's index minus the peer's, modulo that size). Over many scenarios, the distances must be uniform."""
+
+
+def outcome_name(outcome: Outcome, reason: Reason | None) -> str:
+    """Returns the key under which a result counts the peers that ended so."""
+    return str(outcome) if reason is None else f"{outcome} ({reason})"
+
+
+def with_all_outcomes(counts: dict[str, int]) -> dict[str, int]:
+    """Adds 0 for each outcome that did not occur, alone and with every reason. Only ``reported`` never has a reason."""
+    explained = [outcome_name(end, reason) for end in Outcome if end is not Outcome.REPORTED for reason in Reason]
+    return dict.fromkeys(sorted([*map(str, Outcome), *explained]), 0) | counts
 
 
 def generator(seed: int, ordinal: int) -> random.Random:

@@ -6,7 +6,6 @@ import itertools
 import random
 from collections import Counter
 from dataclasses import replace
-from functools import partial
 
 from p2p_labeldp import randomness
 from p2p_labeldp.auditing import invariants
@@ -22,6 +21,7 @@ from p2p_labeldp.engines.fault_simulation.scenario import (
     Scenario,
     ScenarioResult,
     generator,
+    outcome_name,
 )
 from p2p_labeldp.engines.faults import LEARNER, STRANGER, Crash, Lie, Skew, SlowDisk, Stop
 from p2p_labeldp.engines.interface import of_study
@@ -45,6 +45,7 @@ from p2p_labeldp.randomness import MAX_SEED, Stream
 
 AFTERWARDS = 60.0  # seconds after the round, for parties that restart late
 AGAIN_SECONDS = 0.5  # after which a peer requests the manifest again
+_BUGS = LabelDPError, ArithmeticError, AssertionError, AttributeError, LookupError, TypeError, ValueError
 
 
 class ScenarioRun:
@@ -94,25 +95,15 @@ class ScenarioRun:
                 if isinstance(fault, Lie):
                     misbehaviour.arrange(self, fault, random.Random(rng.getrandbits(64)))  # noqa: S311  replayable
                 elif isinstance(fault, Stop):
-                    self.network.at(fault.start, partial(self.network.stop, self._ids[fault.party], fault.seconds))
+                    self.network.at(fault.start, self.network.stop, self._ids[fault.party], fault.seconds)
             for i in range(len(self.study)):
-                self.network.at(joins_at(self.study.seed, i), partial(self._start, i))
+                self.network.at(joins_at(self.study.seed, i), self._start, i)
             self.network.run(DEADLINES.report + GRACE_SECONDS + AFTERWARDS)
-        except (
-            LabelDPError,
-            ArithmeticError,
-            AssertionError,
-            AttributeError,
-            LookupError,
-            TypeError,
-            ValueError,
-        ) as exc:
+        except _BUGS as exc:
             raised = [f"raised {type(exc).__name__}: {exc}"]
         reports, broken, shifts = self._check_invariants()
         ends = {event.peer: event for event in self._events if isinstance(event, Ended)}
-        outcomes = Counter(
-            str(end.outcome) if end.reason is None else f"{end.outcome} ({end.reason})" for end in ends.values()
-        )
+        outcomes = Counter(outcome_name(end.outcome, end.reason) for end in ends.values())
         return ScenarioResult(
             seed=self._scenario.seed,
             peers=len(self.study),
@@ -147,7 +138,7 @@ class ScenarioRun:
             asking = GetManifest(setup.host, setup.port)
             reply = self.network.reached(self._ids[LEARNER], asking, self._ids[party])
             if reply is None:
-                self.network.at(self.network.now + AGAIN_SECONDS, partial(self._start, party))
+                self.network.at(self.network.now + AGAIN_SECONDS, self._start, party)
                 return
             assert isinstance(reply, ManifestReply)
             if self.network.now < DEADLINES.join <= reply.elapsed:
@@ -203,7 +194,7 @@ class ScenarioRun:
         crash = self._last_crash[number]
         self._moves[number] += crash.moved
         if crash.away is not None:
-            self.network.at(self.network.now + crash.away, partial(self._start, number))
+            self.network.at(self.network.now + crash.away, self._start, number)
 
     def happened(self, party: bytes, fact: Event) -> None:
         """Records a party's event for the invariant checks."""

@@ -73,11 +73,7 @@ def play(drawn: Scenario) -> ScenarioResult:
 
 
 def only(drawn: Scenario, places: Iterable[int]) -> Scenario:
-    """Returns the scenario with only the faults that have the indices ``places``.
-
-    Raises:
-        ConfigurationError: An index is out of range.
-    """
+    """Returns the scenario with only the faults at ``places``. A wrong index raises ``ConfigurationError``."""
     indices = sorted(set(places))
     if indices and not 0 <= indices[0] <= indices[-1] < len(drawn.faults):
         raise ConfigurationError(
@@ -110,16 +106,11 @@ def search(
     early_endings: bool = False,
     dask: str | None = None,
 ) -> Summary:
-    """Runs the scenarios of ``count`` consecutive seeds.
+    """Runs the scenarios of ``count`` consecutive seeds, as ``draw`` returns them.
 
     Args:
-        first_seed: First seed.
-        preset: Preset from which the faults are drawn.
-        count: Number of seeds.
         enough: Number of failing scenarios after which the search stops.
         watch: Gets the result of each scenario.
-        mechanism: ``resampling`` or ``masked_counts``.
-        early_endings: Whether phases can end before their deadlines.
         dask: Address of a Dask scheduler, whose workers run the scenarios. The summary is the same.
     """
     outcomes = Counter[str]()

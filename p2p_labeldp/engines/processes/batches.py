@@ -10,6 +10,7 @@ from collections.abc import Sequence
 import msgspec
 
 from p2p_labeldp.engines.processes import process_table
+from p2p_labeldp.errors import TransportError
 
 if sys.platform == "win32":
     raise ImportError("the engine 'processes' needs Linux or macOS")
@@ -17,18 +18,31 @@ if sys.platform == "win32":
 PREPARATION, BATCH = b"p", b"b"  # the two messages
 
 
+def send_all(
+    batches: socket.socket, preparation: msgspec.Struct | None, peers: Sequence[msgspec.Struct], packed: int
+) -> None:
+    """Sends the peers' settings to the zygote, ``packed`` in each batch, and closes the socket."""
+    try:
+        if preparation is not None:
+            send_batch(batches, preparation, kind=PREPARATION)
+        for first in range(0, len(peers), packed):
+            send_batch(batches, peers[first : first + packed])
+    except ConnectionError:
+        pass  # the zygote is gone, and its status says why
+    except OSError as exc:
+        raise TransportError(f"the peers' data could not be handed over: {exc}") from exc
+    batches.close()
+
+
 def send_batch(
     batches: socket.socket, specs: Sequence[msgspec.Struct] | msgspec.Struct, *, kind: bytes = BATCH
 ) -> None:
     """Sends ``specs`` to the zygote in a file: settings of peers or, for ``PREPARATION``, the expected rosters."""
-    batch_fd = process_table.unnamed_file()
-    try:
-        with os.fdopen(os.dup(batch_fd), "wb") as file:
-            file.write(msgspec.msgpack.encode(specs))
-        os.lseek(batch_fd, 0, os.SEEK_SET)
-        socket.send_fds(batches, [kind], [batch_fd])
-    finally:
-        os.close(batch_fd)
+    with os.fdopen(process_table.unnamed_file(), "wb") as file:
+        file.write(msgspec.msgpack.encode(specs))
+        file.flush()
+        os.lseek(file.fileno(), 0, os.SEEK_SET)
+        socket.send_fds(batches, [kind], [file.fileno()])
 
 
 def next_batch(batches: socket.socket) -> tuple[bytes, int] | None:

@@ -27,7 +27,7 @@ PIECE_BYTES = select.PIPE_BUF - 32  # process ids have 10 digits or fewer
 
 
 class EventPipe:
-    """Writes events as JSON lines. Call it with each event, while an event loop runs.
+    """Writes events as JSON lines to the pipe ``fd``. Call it with each event, while an event loop runs.
 
     An event is written before its peer continues, so it is not lost if the process crashes. To save system calls, the
     most frequent events are buffered until another kind follows or ``WAIT_SECONDS`` have passed. These are the events

@@ -18,12 +18,7 @@ from p2p_labeldp.protocol import roster
 
 
 class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
-    """Roster parameters that are computed in advance for the cluster sizes of a run.
-
-    Args:
-        target_epsilon: Epsilon for which the flip probabilities are planned.
-        plans: Flip probability, delta and minimum number of answers for each cluster size.
-    """
+    """Flip probability, delta and minimum number of answers for each cluster size of a run, at a target epsilon."""
 
     target_epsilon: float
     plans: tuple[RosterPlan, ...]

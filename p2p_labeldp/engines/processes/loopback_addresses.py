@@ -55,11 +55,7 @@ def beside(learner: tuple[str, int], peers: int) -> list[tuple[str, int]]:
 
 
 def claim(count: int) -> Block:
-    """Reserves addresses for ``count`` parties.
-
-    Raises:
-        ConfigurationError: There are not enough addresses, or other runs use all of them.
-    """
+    """Reserves addresses for ``count`` parties. Raises ``ConfigurationError`` if not enough are free."""
     if count > PEERS_PER_BLOCK:
         raise ConfigurationError(
             f"{count} given; one computer has addresses for at most {PEERS_PER_BLOCK}", field="data.peers"

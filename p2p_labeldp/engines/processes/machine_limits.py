@@ -84,21 +84,23 @@ def _descriptors() -> int | None:
     return None if hard == resource.RLIM_INFINITY else hard  # macOS says so, but has a limit
 
 
-def _number(file: Path) -> int | None:
-    """Reads a number from a file. Returns None if there is no file or no limit."""
+def _text(file: Path) -> str:
+    """Returns the content of a file of the kernel; nothing if it has no such file."""
     try:
-        text = file.read_text().split()[0]
-    except (OSError, IndexError):
-        return None
-    return int(text) if text.isdigit() and int(text) < _V1_UNLIMITED else None
+        return file.read_text(errors="replace")
+    except OSError:
+        return ""
+
+
+def _number(file: Path, pattern: str = r"^(\d+)") -> int | None:
+    """Returns the first number in a line of a file that fits the pattern. None if there is none, or no limit."""
+    found = re.search(pattern, _text(file), re.M)
+    return int(found[1]) if found and int(found[1]) < _V1_UNLIMITED else None
 
 
 def _available(root: Path) -> int | None:
-    try:
-        found = re.search(r"^MemAvailable:\s+(\d+) kB", (root / "proc/meminfo").read_text(), re.M)
-    except OSError:
-        return None
-    return None if found is None else 1024 * int(found[1])
+    kilobytes = _number(root / "proc/meminfo", r"^MemAvailable:\s+(\d+) kB")
+    return None if kilobytes is None else 1024 * kilobytes
 
 
 def _processes(root: Path) -> int | None:
@@ -108,10 +110,7 @@ def _processes(root: Path) -> int | None:
     import resource
 
     kernel = root / "proc/sys/kernel"
-    try:
-        running = int((root / "proc/loadavg").read_text().split()[3].partition("/")[2])
-    except (OSError, IndexError, ValueError):
-        running = 0
+    running = _number(root / "proc/loadavg", r"/(\d+)") or 0
     left = [n - running for n in (_number(kernel / "pid_max"), _number(kernel / "threads-max")) if n is not None]
     soft = resource.getrlimit(resource.RLIMIT_NPROC)[0]
     if os.geteuid() != 0 and soft != resource.RLIM_INFINITY:
@@ -120,24 +119,13 @@ def _processes(root: Path) -> int | None:
 
 
 def _threads_of(root: Path, uid: int) -> int:
-    count = 0
-    for entry in root.glob("proc/[0-9]*"):
-        try:
-            status = (entry / "status").read_text(errors="replace")
-        except OSError:  # the process has ended
-            continue
-        if re.search(rf"^Uid:\t{uid}\b", status, re.M):
-            count += int((re.search(r"^Threads:\t(\d+)", status, re.M) or [0, 0])[1])
-    return count
+    own = [process for process in root.glob("proc/[0-9]*") if _number(process / "status", r"^Uid:\t(\d+)") == uid]
+    return sum(_number(process / "status", r"^Threads:\t(\d+)") or 0 for process in own)
 
 
 def _groups(root: Path, controller: str) -> Iterator[Path]:
     """Returns the directories of this process' control groups for a controller, from the innermost to the root."""
-    try:
-        lines = (root / "proc/self/cgroup").read_text().splitlines()
-    except OSError:
-        return
-    for line in lines:
+    for line in _text(root / "proc/self/cgroup").splitlines():
         _, controllers, path = line.split(":", 2)
         if controllers == "":  # version 2
             tops = [root / "sys/fs/cgroup", root / "sys/fs/cgroup/unified"]
@@ -163,12 +151,8 @@ def _memory_of_groups(root: Path) -> list[tuple[int, str]]:
 
 def _reclaimable(group: Path) -> int:
     """Returns the size of cached files. It counts as used memory of the group, but is freed when needed."""
-    try:
-        text = (group / "memory.stat").read_text()
-    except OSError:
-        return 0
-    found = re.search(r"^total_inactive_file (\d+)", text, re.M) or re.search(r"^inactive_file (\d+)", text, re.M)
-    return 0 if found is None else int(found[1])
+    file = group / "memory.stat"
+    return _number(file, r"^total_inactive_file (\d+)") or _number(file, r"^inactive_file (\d+)") or 0
 
 
 def _processes_of_groups(root: Path) -> list[tuple[int, str]]:
@@ -182,15 +166,10 @@ def _processes_of_groups(root: Path) -> list[tuple[int, str]]:
 def _cores(root: Path) -> float:
     cores = float(len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1)
     for group in _groups(root, "cpu"):
-        try:
-            quota, period = (group / "cpu.max").read_text().split()[:2]
-        except (OSError, ValueError):
-            quota_us, period_us = _number(group / "cpu.cfs_quota_us"), _number(group / "cpu.cfs_period_us")
-            if quota_us and period_us:  # -1 means no quota, and ``_number`` returns None for it
-                cores = min(cores, quota_us / period_us)
-        else:
-            if quota != "max":
-                cores = min(cores, int(quota) / int(period))
+        quota = _number(group / "cpu.max") or _number(group / "cpu.cfs_quota_us")  # "max" and -1 mean none
+        period = _number(group / "cpu.max", r" (\d+)") or _number(group / "cpu.cfs_period_us")
+        if quota and period:
+            cores = min(cores, quota / period)
     return cores
 
 

@@ -65,25 +65,15 @@ class ProcessTable:
         self.simulated = bool(self.head[_SIMULATED])
 
     @classmethod
-    def create(
-        cls,
-        *,
-        processes: int,
-        peers: int,
-        simulated: bool,
-        packed: int = 1,
-        learner: tuple[str, int] = ("127.0.0.1", 0),
-        fd: int | None = None,
-    ) -> ProcessTable:
-        """Writes a table for a learner, a zygote and ``processes`` more, all of them busy, to ``fd`` or a new file."""
-        rows = FIRST_PEER + processes
+    def create(cls, fd: int, *, peers: int, packed: int, simulated: bool, learner: tuple[str, int]) -> ProcessTable:
+        """Writes the table of a round to the ``unwritten`` file ``fd``. All its processes are busy."""
+        rows = FIRST_PEER + math.ceil(peers / packed)
         numbers = memoryview(bytearray(_ROW_BYTES * (1 + rows))).cast("d")
         numbers[EPOCH], numbers[PEERS], numbers[_ROWS], numbers[_SIMULATED] = time.time(), peers, rows, simulated
         numbers[_LOOP_SECONDS], numbers[_PACKED] = LOOP_SECONDS + LOOP_SECONDS_A_PEER * peers, packed
         for row in range(rows):
             numbers[(1 + row) * COLUMNS + DUE] = BUSY
         numbers[_LEARNER_PLACE] = int(IPv4Address(learner[0])) << 16 | learner[1]  # a double has room for 48 bits
-        fd = unwritten() if fd is None else fd
         os.pwrite(fd, numbers, 0)
         os.lockf(fd, os.F_ULOCK, 0)
         return cls(fd)
@@ -102,21 +92,6 @@ class ProcessTable:
         """Notes that a process no longer holds the clock. A negative ``status`` is the signal that ended it."""
         row = self.row(number)
         row[STATUS], row[ENDED], row[DUE] = status, 1, math.inf
-
-    def clock(self, parties: int) -> SharedClock | None:
-        """Returns this process's clock, or None in real time. Call it once, in the running event loop.
-
-        From then on SIGPROF ends the process if it uses much CPU time without progress. A process that is stopped or
-        waits for a core uses none.
-        """
-        if not self.simulated:
-            return None
-        progressed = partial(signal.setitimer, signal.ITIMER_PROF, self.head[_LOOP_SECONDS])
-        progressed()
-        clock = SharedClock(self.head, self.row(self.own), parties=parties, progressed=progressed)
-        asyncio.get_running_loop().add_signal_handler(signal.SIGURG, clock.wake)
-        asyncio.get_running_loop().call_soon(clock.wake)  # until now the signal was ignored
-        return clock
 
     def leave_traceback(self, text: str) -> None:
         """Saves the end of this process's traceback for the launcher."""
@@ -160,6 +135,17 @@ def inherited_gateways() -> dict[tuple[str, int], tuple[str, int]]:
 
 
 def inherited_clock(parties: int) -> SharedClock | None:
-    """Returns the simulated clock for the ``parties`` of this process, if its launcher keeps one."""
+    """Returns the simulated clock for the ``parties`` of this process, if its launcher keeps one.
+
+    Call it once, in the running event loop. From then on SIGPROF ends the process if it uses much CPU time without
+    progress. A process that is stopped or waits for a core uses none.
+    """
     table = inherited()
-    return None if table is None else table.clock(parties)
+    if table is None or not table.simulated:
+        return None
+    progressed = partial(signal.setitimer, signal.ITIMER_PROF, table.head[_LOOP_SECONDS])
+    progressed()
+    clock = SharedClock(table.head, table.row(table.own), parties=parties, progressed=progressed)
+    asyncio.get_running_loop().add_signal_handler(signal.SIGURG, clock.wake)
+    asyncio.get_running_loop().call_soon(clock.wake)  # until now the signal was ignored
+    return clock

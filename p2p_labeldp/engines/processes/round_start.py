@@ -6,9 +6,10 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import IO, Protocol
+from typing import IO
 
 from p2p_labeldp.events import Event, Listening, Opened
+from p2p_labeldp.network.shared_clock import Timer
 
 START_SECONDS, START_SECONDS_A_PEER = 60.0, 0.2  # then the round opens without the peers that do not listen yet
 END_SECONDS = 30.0  # for the learner to send its data
@@ -17,18 +18,12 @@ Order = Callable[[float], tuple[bytes, float | None]]
 """Takes the seconds that the start took. Returns the learner's input, and the seconds to wait for silent peers."""
 
 
-class _Cancellable(Protocol):
-    def cancel(self) -> None: ...
-
-
 class Opening:
     """Opens the round when every peer listens, or after a timeout.
 
     Args:
-        peers: Number of peers.
         learner: Pipe to the learner.
-        order: Gets the seconds waited so far. Returns the learner's input and the seconds until ``give_up``.
-        give_up: Called if peers are still silent long after the round's end.
+        give_up: Called if peers are still silent after the seconds that ``order`` returns.
         opened: Pipe that is closed when the round is open.
         later: Calls a function after some seconds. Default: a thread, in real time.
     """
@@ -41,7 +36,7 @@ class Opening:
         order: Order,
         give_up: Callable[[], None],
         opened: IO[bytes] | None = None,
-        later: Callable[[float, Callable[[], None]], _Cancellable] | None = None,
+        later: Callable[[float, Callable[[], None]], Timer] | None = None,
     ) -> None:
         self._later = later or _later
         self.at = self._began = time.monotonic()

@@ -1,11 +1,11 @@
 """Runs one peer or the learner of a seeded run on its own host, for example in a container or network namespace:
 
-    python -m p2p_labeldp.engines.processes.single_party learner HOST PORT < terms
+    python -m p2p_labeldp.engines.processes.single_party learner HOST PORT < parameters
     python -m p2p_labeldp.engines.processes.single_party peer SEED < spec
 
-``terms`` is a ``RoundParameters`` and ``spec`` a ``PeerSpec``, both as MessagePack. The learner writes its address as
-one line, ``id@host:port``. It opens the round after SIGUSR1; send this signal when all peers listen. Events go to
-standard output as one JSON object per line. Both listen on all addresses of their host.
+The input is a ``RoundParameters`` or a ``PeerSpec``, as MessagePack. The learner writes its address as one line,
+``id@host:port``. It opens the round after SIGUSR1; send this signal when all peers listen. Events go to standard output
+as one JSON object per line. Both listen on all addresses of their host.
 
 The round is the same as with any other engine and the same seed. It has no privacy.
 """

@@ -1,9 +1,10 @@
 """Sends each message as a signed POST request and its reply as the signed response.
 
     client.py            sends requests and verifies the responses; posting.py uses aiohttp for that
+    host_names.py        looks up the host names of a client, and keeps the results
     connection_limit.py  limits the connections that a client opens
     server.py            checks requests, passes them to a handler and signs the responses
-    connection.py        server side of one connection; tls_connection.py adds TLS
+    connection.py        accepts and limits a server's connections; tls_connection.py adds TLS
     rate_limit.py        limits how often peers can send requests
     conventions.py       route, content types and size limits that both sides share
 

@@ -1,39 +1,140 @@
-"""Server side of one HTTP connection. Adds limits that aiohttp's request handler lacks."""
+"""Accepts and serves the connections of a server, with limits that aiohttp lacks."""
 
 from __future__ import annotations
 
 import asyncio
 import socket
-from typing import Any, Protocol, cast
+import ssl
+from contextlib import suppress
+from typing import Any, cast
 
 from aiohttp import web
 
+from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.http.conventions import MAX_FIELD_BYTES, MAX_FIELDS
+from p2p_labeldp.network.http.tls_connection import Secured
 
 READ_BYTES = 1 << 15  # aiohttp stops reading a body when twice as much waits for the handler
 LINGER_SECONDS = 0.5  # delay before closing, so that a refused client can finish sending and read the reason
+RECEIVE_BUFFER_BYTES = 1 << 16  # the kernel's buffer of a connection
+SHUTDOWN_SECONDS = 1.0
+BACKLOG = 1024  # at a deadline all peers connect to the learner at once
+ACCEPTED_AT_ONCE = 32  # accept calls per loop iteration; asyncio reports an error for each if descriptors run out
 
 
-class Owner(Protocol):
-    """The server, as its connections see it."""
+class Listener:
+    """Accepts connections and limits their number. A subclass answers their requests.
 
-    read_timeout: float
+    Args:
+        max_connections: Maximum number of connections, TLS handshakes included. See ``_make_room``.
+        read_timeout_seconds: Timeout for each of three steps: receiving a request's header (including the TLS
+            handshake), receiving its body, and sending the response. An idle connection is closed after this time.
+    """
 
-    def admit(self, connection: Connection) -> bool:
-        """Counts a new connection; False if it has to be closed."""
-        ...
+    def __init__(self, *, max_connections: int, read_timeout_seconds: float) -> None:
+        self.read_timeout = read_timeout_seconds
+        self._max_connections = max_connections
+        self._connections: dict[Connection, None] = {}  # the oldest first
+        # Connections without a whole request, by address; the one that has waited longest first.
+        self._arriving: dict[bytes, dict[Connection, None]] = {}
+        self._listener: asyncio.Server | None = None
+        self._manager: web.Server | None = None
+        self._empty = asyncio.Event()  # set when the last connection ends
 
-    def gone(self, connection: Connection) -> None:
-        """Stops counting a connection that has ended."""
-        ...
-
-    def answered(self, connection: Connection) -> None:
-        """Called when a response is sent, so the connection can wait for another request."""
-        ...
+    async def _answer(self, request: web.BaseRequest) -> web.Response:
+        raise NotImplementedError
 
     def refuse_invalid(self) -> web.Response:
         """Returns the response to bytes that are not HTTP."""
-        ...
+        raise NotImplementedError
+
+    async def start(self, host: str, port: int, *, tls: ssl.SSLContext | None = None) -> int:
+        """Listens on ``host`` and ``port``, with TLS if ``tls`` is given. Returns the port; for 0 the system chooses.
+
+        Raises:
+            ConfigurationError: The address cannot be used.
+        """
+        assert self._listener is None
+        try:
+            # uvloop would start a thread to look up even a numeric address, in each of a thousand processes.
+            place: dict[str, Any] = {"host": host, "port": port}
+            if host.replace(".", "").isdigit():
+                place = {"sock": socket.create_server((host, port))}
+            self._listener = await asyncio.get_running_loop().create_server(
+                self.connection if tls is None else lambda: Secured(self.connection(), tls),
+                backlog=ACCEPTED_AT_ONCE,
+                **place,
+            )
+            for listening in self._listener.sockets:
+                with socket.fromfd(listening.fileno(), listening.family, listening.type) as same:
+                    same.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)  # connections inherit it
+                    same.listen(BACKLOG)
+        except OSError as error:
+            raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="address") from error
+        return int(self._listener.sockets[0].getsockname()[1])
+
+    async def close(self) -> None:
+        """Stops listening, gives clients ``SHUTDOWN_SECONDS`` to read their responses, and closes all connections."""
+        if self._listener is None:
+            return
+        listener, self._listener = self._listener, None
+        listener.close()
+        for connection in [connection for waiting in self._arriving.values() for connection in waiting]:
+            connection.hang_up()
+        if self._connections:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._empty.wait(), SHUTDOWN_SECONDS)
+        for connection in list(self._connections):
+            connection.hang_up()
+        await listener.wait_closed()
+
+    def connection(self) -> Connection:
+        """Creates the asyncio protocol object that serves a new connection."""
+        if self._manager is None:
+            self._manager = web.Server(self._answer)  # needs the running loop
+        return Connection(self, self._manager)
+
+    def admit(self, connection: Connection) -> bool:
+        """Counts a new connection; False if it has to be closed."""
+        if self._listener is None or (len(self._connections) >= self._max_connections and not self._make_room()):
+            return False
+        self._connections[connection] = None
+        self._arriving.setdefault(connection.address, {})[connection] = None
+        self._empty.clear()
+        return True
+
+    def _make_room(self) -> bool:
+        """Finds the client address with the most incomplete requests, and closes the connection of the oldest.
+
+        Honest clients finish quickly, so neither slow clients nor an address with many connections can keep others out.
+        If all connections have a whole request, the oldest one is closed.
+        """
+        waiting = max(self._arriving.values(), key=len) if self._arriving else self._connections
+        slowest = next(iter(waiting))
+        self.gone(slowest)
+        slowest.hang_up()
+        return True
+
+    def gone(self, connection: Connection) -> None:
+        """Stops counting a connection that has ended."""
+        self._connections.pop(connection, None)
+        self._arrived(connection)
+        if not self._connections:
+            self._empty.set()
+
+    def _arrived(self, connection: Connection) -> None:
+        """Stops counting a connection as waiting for a request: the request is complete or the connection ended."""
+        waiting = self._arriving.get(connection.address, {})
+        waiting.pop(connection, None)
+        if not waiting:
+            self._arriving.pop(connection.address, None)
+
+    def answered(self, connection: Connection) -> None:
+        """After a response, counts the connection as waiting for a request again, or closes it during shutdown."""
+        if self._listener is None:
+            connection.close()
+        elif connection in self._connections:
+            self._arriving.setdefault(connection.address, {})[connection] = None
 
 
 class Connection(web.RequestHandler):
@@ -41,15 +142,11 @@ class Connection(web.RequestHandler):
 
     aiohttp closes the connection if a request's header arrives too slowly. This class also closes it if the client
     reads the response too slowly.
-
-    Args:
-        owner: Counts connections and answers invalid requests.
-        manager: Calls the handler.
     """
 
     __slots__ = ("_owner", "_unread", "address")
 
-    def __init__(self, owner: Owner, manager: web.Server) -> None:
+    def __init__(self, owner: Listener, manager: web.Server) -> None:
         super().__init__(
             manager,
             loop=asyncio.get_running_loop(),
@@ -75,7 +172,6 @@ class Connection(web.RequestHandler):
             transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Registers a new connection with the server, or aborts it if the server does not admit it."""
         plain = cast(asyncio.Transport, transport)  # uvloop's transports have this interface, but are not subclasses
         self.address = _network_of(plain.get_extra_info("peername"))
         if not self._owner.admit(self):
@@ -86,7 +182,6 @@ class Connection(web.RequestHandler):
         super().connection_made(transport)
 
     def connection_lost(self, exc: BaseException | None) -> None:
-        """Cancels the write timeout, and tells the server that the connection has ended."""
         self._stop_timer()
         super().connection_lost(exc)
         self._owner.gone(self)
@@ -97,7 +192,6 @@ class Connection(web.RequestHandler):
         self._unread = asyncio.get_running_loop().call_later(self._owner.read_timeout, self.hang_up)
 
     def resume_writing(self) -> None:
-        """Called by the event loop when all bytes are sent."""
         self._stop_timer()
         super().resume_writing()
 
@@ -109,7 +203,6 @@ class Connection(web.RequestHandler):
     async def finish_response(
         self, request: web.BaseRequest, resp: web.StreamResponse, start_time: float | None
     ) -> tuple[web.StreamResponse, bool]:
-        """Sends the handler's response, and then tells the server that the request is answered."""
         try:
             return await super().finish_response(request, resp, start_time)
         finally:

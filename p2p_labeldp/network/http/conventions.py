@@ -31,12 +31,7 @@ _READ = (
 
 
 class Unfit(Exception):
-    """A request that is refused before its signature is checked.
-
-    Args:
-        status: HTTP status of the refusal.
-        word: Reason, which is the body of the refusal.
-    """
+    """A request is refused with this HTTP ``status``. The reason ``word`` is the body of the refusal."""
 
     def __init__(self, status: int, word: str) -> None:
         super().__init__(word)

@@ -7,7 +7,6 @@ import ipaddress
 import socket
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 
 from aiohttp.abc import AbstractResolver, ResolveResult
 
@@ -62,7 +61,7 @@ class HostNames(AbstractResolver):
             if len(self._lookups) >= KEPT_NAMES:
                 del self._lookups[next(iter(self._lookups))]
             loop = asyncio.get_running_loop()
-            lookup = loop.run_in_executor(self._threads, partial(_addresses, host))
+            lookup = loop.run_in_executor(self._threads, _addresses, host)
             lookup.add_done_callback(lambda done: done.cancelled() or done.exception())  # perhaps nobody waits for it
             self._lookups[host] = loop.time(), lookup
         return self._lookups[host][1]

@@ -95,17 +95,9 @@ async def post(
 ) -> Answer:
     """Sends one POST and reads the response. The caller limits the time.
 
-    Args:
-        host: Name or address of the server.
-        port: Port of the server.
-        path: Path of the URL, in printable ASCII without spaces.
-        fields: Header fields, including ``host``. The length of the body is added here.
-        body: Body of the request.
-        longest: Maximum number of bytes in the response's body.
-        local_host: Address to connect from. Used only without ``session``.
-        tls: Use TLS with this context. Without it the connection is plain.
-        session: Made by ``open_session``. By default one is made for this request.
-        proxy: URL of an HTTP proxy to connect through.
+    ``path`` is printable ASCII without spaces. ``fields`` includes ``host``; the length of the body is added here.
+    ``longest`` is the most bytes of the response's body. Without a ``session`` of ``open_session``, one is made for
+    this request, which connects from ``local_host``. ``tls`` and ``proxy`` are those of ``HttpClient``.
 
     Raises:
         Unreadable: There was no response, or one that is not accepted.

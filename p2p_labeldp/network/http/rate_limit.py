@@ -18,15 +18,7 @@ CAPACITY = 1 << 14  # buckets; an attacker with more keys is limited by the rate
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rate:
-    """A token bucket.
-
-    Args:
-        per_second: Requests a second, sustained.
-        burst: Requests at once after a pause.
-
-    Raises:
-        ConfigurationError: The rate is not positive and finite, or the burst is below 1.
-    """
+    """A token bucket: ``per_second`` requests are sustained, and ``burst`` can come at once after a pause."""
 
     per_second: float
     burst: float
@@ -41,10 +33,7 @@ class Rate:
 class Limiter:
     """Rate limiter with one token bucket for each key, for example for each sender.
 
-    Args:
-        rate: Rate of each bucket.
-        capacity: Maximum number of stored buckets. Above it, the least recently used one is dropped, as if it were
-            full.
+    Above ``capacity`` stored buckets, the least recently used one is dropped, as if it were full.
     """
 
     def __init__(self, rate: Rate, *, capacity: int = CAPACITY) -> None:
@@ -58,9 +47,7 @@ class Limiter:
     def charge(self, key: bytes, now: float) -> float:
         """Takes a token and returns 0. If there is none, returns the seconds until there is one.
 
-        Args:
-            key: Bucket to take from.
-            now: Seconds of any clock that is never set back.
+        ``now`` is in seconds of any clock that is never set back.
         """
         full_at = max(self._full_at.get(key, now), now) + 1 / self._rate.per_second
         wait = full_at - now - self._rate.burst / self._rate.per_second

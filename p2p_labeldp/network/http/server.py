@@ -25,13 +25,10 @@ from __future__ import annotations
 import asyncio
 import logging
 import math
-import socket
-import ssl
 import time
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from functools import partial
-from typing import Any, cast
+from typing import cast
 
 import aiohttp
 from aiohttp import web
@@ -49,7 +46,6 @@ from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.crypto.nonces import DEFAULT_CAPACITY, NonceCache, NonceCacheFull
 from p2p_labeldp.errors import (
     AuthenticationFailed,
-    ConfigurationError,
     MalformedMessage,
     ProtocolError,
     ReplayedMessage,
@@ -57,7 +53,7 @@ from p2p_labeldp.errors import (
     cause,
 )
 from p2p_labeldp.network.http.client import TrafficCount
-from p2p_labeldp.network.http.connection import Connection
+from p2p_labeldp.network.http.connection import Connection, Listener
 from p2p_labeldp.network.http.conventions import (
     CONTENT_TYPE,
     MAX_BODY_BYTES,
@@ -70,16 +66,11 @@ from p2p_labeldp.network.http.conventions import (
     repeated_field,
 )
 from p2p_labeldp.network.http.rate_limit import Limiter, Rate
-from p2p_labeldp.network.http.tls_connection import Secured
 from p2p_labeldp.protocol.address import Handler, authority
 
 MAX_BUFFERED_BYTES = 8 * MAX_BODY_BYTES  # total size of the bodies that a server is reading
 MAX_SERVER_CONNECTIONS = 512
 READ_TIMEOUT_SECONDS = 10.0  # a member that needs longer misses its round anyway
-RECEIVE_BUFFER_BYTES = 1 << 16  # the kernel's buffer of a connection
-SHUTDOWN_SECONDS = 1.0
-BACKLOG = 1024  # at a deadline all peers connect to the learner at once
-ACCEPTED_AT_ONCE = 32  # accept calls per loop iteration; asyncio reports an error for each if descriptors run out
 NAME = "p2p-labeldp"  # for the field Server; aiohttp would send its version
 
 # Rounds of 3 to 1,000 peers with default settings need 10 requests a second of one sender in bursts of 3, and 200 a
@@ -90,7 +81,7 @@ TOTAL_RATE = Rate(per_second=200.0, burst=5000.0)
 _log = logging.getLogger(__name__)
 
 
-class HttpServer:
+class HttpServer(Listener):
     """Server of one peer or learner. One process can have thousands.
 
     Args:
@@ -101,11 +92,8 @@ class HttpServer:
         wall_clock: Returns Unix seconds.
         allowed_skew_seconds: Largest accepted difference between a sender's clock and ours.
         max_body_bytes: Longest accepted body.
-        max_connections: Maximum number of connections, TLS handshakes included. A new connection above it replaces a
-            connection with an incomplete request, from the address that has the most such connections. A learner needs
-            more connections than a peer.
-        read_timeout_seconds: Timeout for each of three steps: receiving a request's header (including the TLS
-            handshake), receiving its body, and sending the response. An idle connection is closed after this time.
+        max_connections: As for ``Listener``. A learner needs more than a peer.
+        read_timeout_seconds: As for ``Listener``.
         nonce_capacity: Maximum number of remembered nonces (``NonceCache``).
         sender_rate: Rate limit for each sender.
         total_rate: Rate limit for all requests together, including those that do not verify. A learner needs a higher
@@ -128,6 +116,7 @@ class HttpServer:
         total_rate: Rate = TOTAL_RATE,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
+        super().__init__(max_connections=max_connections, read_timeout_seconds=read_timeout_seconds)
         self.traffic = TrafficCount()
         self.refuses_first_release = False
         self._key = key
@@ -135,45 +124,12 @@ class HttpServer:
         self._clock = wall_clock
         self._allowed_skew = allowed_skew_seconds
         self._max_body = max_body_bytes
-        self._max_connections = max_connections
-        self.read_timeout = read_timeout_seconds
         self._nonces = NonceCache(nonce_capacity, allowed_skew_seconds=allowed_skew_seconds)
         self._monotonic = monotonic
         self._senders, self._everybody = Limiter(sender_rate), Limiter(total_rate, capacity=1)
         self._buffered = 0
-        self._connections: dict[Connection, None] = {}  # the oldest first
-        # Connections without a whole request, by address; the one that has waited longest first.
-        self._arriving: dict[bytes, dict[Connection, None]] = {}
-        self._listener: asyncio.Server | None = None
-        self._manager: web.Server | None = None
-        self._empty = asyncio.Event()  # set when the last connection ends
         self._guests: dict[str, HttpServer] = {}  # servers that share this listener, by their field Host
         self._leave: Callable[[], object] = lambda: None
-
-    async def start(self, host: str, port: int, *, tls: ssl.SSLContext | None = None) -> int:
-        """Listens on ``host`` and ``port``, with TLS if ``tls`` is given. Returns the port; for 0 the system chooses.
-
-        Raises:
-            ConfigurationError: The address cannot be used.
-        """
-        assert self._listener is None
-        try:
-            # uvloop would start a thread to look up even a numeric address, in each of a thousand processes.
-            place: dict[str, Any] = {"host": host, "port": port}
-            if host.replace(".", "").isdigit():
-                place = {"sock": socket.create_server((host, port))}
-            self._listener = await asyncio.get_running_loop().create_server(
-                self.connection if tls is None else lambda: Secured(self.connection(), tls),
-                backlog=ACCEPTED_AT_ONCE,
-                **place,
-            )
-            for listening in self._listener.sockets:
-                with socket.fromfd(listening.fileno(), listening.family, listening.type) as same:
-                    same.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)  # connections inherit it
-                    same.listen(BACKLOG)
-        except OSError as error:
-            raise ConfigurationError(f"cannot listen on {host}:{port}: {error}", field="address") from error
-        return int(self._listener.sockets[0].getsockname()[1])
 
     def start_behind(self, gateway: HttpServer, host: str, port: int) -> None:
         """Instead of listening, takes the requests for ``host`` and ``port`` that arrive at ``gateway``."""
@@ -181,70 +137,9 @@ class HttpServer:
         self._leave = partial(gateway._guests.pop, authority(host, port), None)
 
     async def close(self) -> None:
-        """Stops listening, gives clients ``SHUTDOWN_SECONDS`` to read their responses, and closes all connections."""
+        """Stops listening, or leaves the gateway."""
         self._leave()
-        if self._listener is None:
-            return
-        listener, self._listener = self._listener, None
-        listener.close()
-        for connection in [connection for waiting in self._arriving.values() for connection in waiting]:
-            connection.hang_up()
-        if self._connections:
-            with suppress(TimeoutError):
-                await asyncio.wait_for(self._empty.wait(), SHUTDOWN_SECONDS)
-        for connection in list(self._connections):
-            connection.hang_up()
-        await listener.wait_closed()
-
-    def connection(self) -> Connection:
-        """Creates the asyncio protocol object that serves a new connection."""
-        if self._manager is None:
-            self._manager = web.Server(self._answer)  # needs the running loop
-        return Connection(self, self._manager)
-
-    # -- called by connections ---------------------------------------------------------------------------------------
-
-    def admit(self, connection: Connection) -> bool:
-        """Counts a new connection; False if it has to be closed."""
-        if self._listener is None or (len(self._connections) >= self._max_connections and not self._make_room()):
-            return False
-        self._connections[connection] = None
-        self._arriving.setdefault(connection.address, {})[connection] = None
-        self._empty.clear()
-        return True
-
-    def _make_room(self) -> bool:
-        """Finds the client address with the most incomplete requests, and closes the connection of the oldest.
-
-        Honest clients finish quickly, so neither slow clients nor an address with many connections can keep others out.
-        If all connections have a whole request, the oldest one is closed.
-        """
-        waiting = max(self._arriving.values(), key=len) if self._arriving else self._connections
-        slowest = next(iter(waiting))
-        self.gone(slowest)
-        slowest.hang_up()
-        return True
-
-    def gone(self, connection: Connection) -> None:
-        """Stops counting a connection that has ended."""
-        self._connections.pop(connection, None)
-        self._arrived(connection)
-        if not self._connections:
-            self._empty.set()
-
-    def _arrived(self, connection: Connection) -> None:
-        """Stops counting a connection as waiting for a request: the request is complete or the connection ended."""
-        waiting = self._arriving.get(connection.address, {})
-        waiting.pop(connection, None)
-        if not waiting:
-            self._arriving.pop(connection.address, None)
-
-    def answered(self, connection: Connection) -> None:
-        """After a response, counts the connection as waiting for a request again, or closes it during shutdown."""
-        if self._listener is None:
-            connection.close()
-        elif connection in self._connections:
-            self._arriving.setdefault(connection.address, {})[connection] = None
+        await super().close()
 
     def refuse_invalid(self) -> web.Response:
         """Returns the response to bytes that are not HTTP. They count towards the total rate limit."""
@@ -253,8 +148,6 @@ class HttpServer:
         except Unfit as unfit:
             return self._refusal(None, unfit)
         return self._refusal(None, Unfit(400, "malformed"))
-
-    # -- one request -------------------------------------------------------------------------------------------------
 
     async def _answer(self, request: web.BaseRequest) -> web.Response:
         """Handles a request whose header has arrived. Raises nothing."""
@@ -308,7 +201,7 @@ class HttpServer:
             raise Unfit(411, "length")
         if length > self._max_body:
             raise Unfit(413, "size")
-        if request.headers.get("expect", "").lower() == "100-continue" and request.version >= aiohttp.HttpVersion11:
+        if fields.get("expect", "").lower() == "100-continue" and request.version >= aiohttp.HttpVersion11:
             await request.writer.write(b"HTTP/1.1 100 Continue\r\n\r\n")
             request.writer.output_size = 0  # otherwise aiohttp takes this for the response
         content = request.content

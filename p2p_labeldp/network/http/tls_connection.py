@@ -17,11 +17,9 @@ _PIECE_BYTES = 1 << 16
 
 
 class Secured(asyncio.Protocol):
-    """Decrypts what a transport receives for an inner protocol, and encrypts what this protocol sends.
+    """Decrypts what a transport receives for the protocol ``inner``, and encrypts what that protocol sends.
 
-    Args:
-        inner: Protocol that handles the plaintext. Its ``connection_made`` is called before the handshake.
-        tls: Context of the server.
+    ``inner`` learns of the connection before the handshake.
     """
 
     def __init__(self, inner: asyncio.Protocol, tls: ssl.SSLContext) -> None:
@@ -29,7 +27,6 @@ class Secured(asyncio.Protocol):
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls = tls.wrap_bio(self._incoming, self._outgoing, server_side=True)
         self._handshake_done = False
-        self._plain: asyncio.Transport | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._plain = cast(asyncio.Transport, transport)  # uvloop's transports are no subclass
@@ -45,7 +42,6 @@ class Secured(asyncio.Protocol):
         self._inner.resume_writing()
 
     def data_received(self, data: bytes) -> None:
-        assert self._plain is not None
         self._incoming.write(data)
         try:
             if not self._handshake_done:
@@ -72,7 +68,6 @@ class Secured(asyncio.Protocol):
 
     def close(self) -> None:
         """Tells the client that nothing follows, and closes the connection when everything is sent."""
-        assert self._plain is not None
         if self._handshake_done:
             with suppress(ssl.SSLError):  # raised because the client has not closed its side yet
                 self._tls.unwrap()
@@ -80,7 +75,6 @@ class Secured(asyncio.Protocol):
         self._plain.close()
 
     def _send(self) -> None:
-        assert self._plain is not None
         if self._outgoing.pending and not self._plain.is_closing():
             self._plain.write(self._outgoing.read())
 

@@ -14,7 +14,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.interface import PeerSpec, of_study
 from p2p_labeldp.engines.processes import launcher
-from p2p_labeldp.engines.processes.process_table import ProcessTable
+from p2p_labeldp.engines.processes.process_table import ProcessTable, unwritten
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Opened, Ready
 from p2p_labeldp.network.host import Host
@@ -76,7 +76,7 @@ def test_the_result_names_the_clock(capsys, command):
 
 @pytest.fixture
 def clock():
-    table = ProcessTable.create(processes=1, peers=1, simulated=True)
+    table = ProcessTable.create(unwritten(), peers=1, packed=1, simulated=True, learner=("127.0.0.1", 0))
     os.close(table.fd)
     return SharedClock(table.head, table.row(0), parties=1, progressed=lambda: None)
 

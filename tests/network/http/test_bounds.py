@@ -237,7 +237,7 @@ async def test_closed_connections_are_forgotten():
 
 
 async def test_closing_the_server_does_not_wait_for_idle_connections(monkeypatch):
-    monkeypatch.setattr(http.server, "SHUTDOWN_SECONDS", LONG)
+    monkeypatch.setattr(http.connection, "SHUTDOWN_SECONDS", LONG)
     async with listening(read_timeout_seconds=LONG) as (server, ben):
         held = [await asyncio.open_connection(ben.host, ben.port) for _ in range(2)]
         held[0][1].write(request(ben)[0][:40])
@@ -309,7 +309,7 @@ async def test_what_a_disconnected_client_has_sent_is_freed_at_once():
 
 
 async def test_the_kernels_buffer_of_a_connection_is_limited(monkeypatch):
-    monkeypatch.setattr(http.server, "RECEIVE_BUFFER_BYTES", 8192)
+    monkeypatch.setattr(http.connection, "RECEIVE_BUFFER_BYTES", 8192)
     async with listening(read_timeout_seconds=LONG) as (server, ben):
         _, writer = await asyncio.open_connection(ben.host, ben.port)
         await until(lambda: server._connections)

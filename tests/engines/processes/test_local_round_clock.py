@@ -19,7 +19,7 @@ from contracts.engines import on_arrays
 from engines.processes.test_launcher import processes_of
 
 from p2p_labeldp import events
-from p2p_labeldp.engines.processes import launcher, process_table, supervisor, timekeeper
+from p2p_labeldp.engines.processes import batches, launcher, local_round_clock, process_table, supervisor
 from p2p_labeldp.errors import TransportError
 from p2p_labeldp.events import Asked, Ended, Outcome
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -106,7 +106,7 @@ def test_the_round_goes_on_without_a_dead_or_hung_peer_and_names_it(
     study, inject, monkeypatch, caplog, fault, event, fate
 ):
     if "SIGSTOP" in fault:
-        monkeypatch.setattr(timekeeper, "STOPPED_SECONDS", 0.5)
+        monkeypatch.setattr(local_round_clock, "STOPPED_SECONDS", 0.5)
     if "while" in fault:
         monkeypatch.setattr(process_table, "LOOP_SECONDS", 2.0)
     inject(fault, event=event)
@@ -115,9 +115,9 @@ def test_the_round_goes_on_without_a_dead_or_hung_peer_and_names_it(
 
 def test_without_proc_a_silent_peer_is_killed_after_the_longer_wait(study, inject, monkeypatch, caplog):
     """The stand-in hides only the state of a stopped process, so that a busy computer cannot cost a second peer."""
-    state = timekeeper._state
-    monkeypatch.setattr(timekeeper, "_state", lambda pid: state(pid).replace("T", ""))
-    monkeypatch.setattr(timekeeper, "UNKNOWN_SECONDS", 5.0)
+    state = local_round_clock._state
+    monkeypatch.setattr(local_round_clock, "_state", lambda pid: state(pid).replace("T", ""))
+    monkeypatch.setattr(local_round_clock, "UNKNOWN_SECONDS", 5.0)
     inject("os.kill(os.getpid(), signal.SIGSTOP)")
     assert_one_is_lost(play(study), caplog, "did not respond")
 
@@ -133,7 +133,7 @@ def test_only_the_first_traceback_is_printed(study, inject, caplog, capfd):
 
 @pytest.mark.parametrize("groups", [("zygote", "learner"), ("zygote",)])
 def test_nobody_is_killed_while_the_children_are_stopped(study, monkeypatch, groups):
-    monkeypatch.setattr(timekeeper, "STOPPED_SECONDS", 0.5)
+    monkeypatch.setattr(local_round_clock, "STOPPED_SECONDS", 0.5)
 
     def stop():
         stopped = [started(module) for module in groups]
@@ -166,7 +166,7 @@ def test_an_error_while_the_peers_get_their_data_ends_the_run(study, monkeypatch
     def full(*_, **__):
         raise OSError(errno.ENOSPC, "No space left on device")
 
-    monkeypatch.setattr(supervisor, "send_batch", full)
+    monkeypatch.setattr(batches, "send_batch", full)
     with pytest.raises(TransportError, match=r"could not be handed over: .*No space left"):
         play(study)
 

@@ -1,4 +1,4 @@
-"""Keeps the time of a local run in the launcher, while it waits for events.
+"""The clock of a local round. The launcher moves it while it waits for events.
 
 The simulated clock stands still while any process works or any event is unread. Then it jumps to the next timer. So a
 busy or suspended computer makes a round slower, but no peer misses a deadline. SIGURG wakes the processes that are due.
