@@ -19,6 +19,13 @@ invariants         rules that hold after every round, whatever faults occurred
 no_repeats         searches the events of a round for actions that happened twice
 noisy_counts       lower bound on the epsilon of a noisy count
 ranges             checks of numbers given to an audit
+
+These arguments mean the same in all modules. A value that is out of range raises ``ConfigurationError``.
+
+cluster_size       s, the number of members
+flip_probability   f, the probability that a label is replaced by a uniformly drawn other class, as the code claims it
+classes            K, the number of classes
+delta, confidence  of the bound on epsilon, or of its interval. Where delta is optional and None, it is 1/s^2
 """
 
 from __future__ import annotations

@@ -88,7 +88,6 @@ def audit(
 
     Args:
         draw_ones: Runs rounds and returns T, the number of ones among the reports of each round.
-        cluster_size: Number of members, s.
         flip_probability: Flip probability that the mechanism claims to use. It determines the threshold on T that
             separates the two data sets. The bound is valid even if the claim is false.
         trials: Total number of rounds for the bound, half of them on each of two neighbouring data sets.
@@ -96,15 +95,10 @@ def audit(
             SHOWN_LABELS labels, or ``trials`` rounds if that is less, in addition to the trials. Without this function,
             the verdict depends only on T. It then cannot detect that peers never select themselves, and it also uses T
             of ``trials`` / 10 rounds in which all members have label 1.
-        delta: Delta of the bound. Default: 1/s^2.
-        confidence: Confidence of the bound.
         ones: Number k of members with label 1 in the first data set. Its neighbour has k + 1.
         both_directions: Whether to test both tails of T and take the larger bound, which halves the error probability
             allowed for each. Otherwise the tail with the larger expected bound is chosen in advance.
         against_itself: Whether both halves use the same data, as a control. The bound is then expected to be 0.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
     ranges.cluster(cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=2)
     check_integer(ones, "ones", least=0, most=cluster_size - 1)
@@ -155,19 +149,12 @@ def audit_of_rounds(
 ) -> Audit:
     """Audits rounds that were run before, if their true labels are known. The events of any engine contain such rounds.
 
-    The bound uses the rounds in which k or k + 1 members have label 1 and all members reported. The threshold that
-    separates the two data sets is chosen from the number of these rounds, not from the reports. The tests of the
-    distribution use all rounds.
-
-    Args:
-        rounds: Rounds with labels and reports.
-        flip_probability: Flip probability that the mechanism claims to use.
-        delta: Delta of the bound. Default: 1/s^2.
-        confidence: Confidence of the bound.
-        ones: Number k of members with label 1 in the first data set. Its neighbour has k + 1.
+    The bound uses the rounds in which ``ones`` or ``ones`` + 1 members have label 1 and all members reported. The
+    threshold that separates the two data sets is chosen from the number of these rounds, not from the reports. The
+    tests of the distribution use all rounds.
 
     Raises:
-        ConfigurationError: A number is out of range, or one of the two data sets has no complete round.
+        ConfigurationError: One of the two data sets has no complete round.
     """
     size = rounds.cluster_size
     check_integer(ones, "ones", least=0, most=size - 1)
@@ -180,14 +167,14 @@ def audit_of_rounds(
     complete = (rounds.reports >= 0).all(axis=1) & (rounds.labels >= 0).all(axis=1)
     true_ones = np.count_nonzero(rounds.labels == 1, axis=1)
     reported = np.count_nonzero(rounds.reports == 1, axis=1)
+    samples = []
     for k in (ones, ones + 1):
-        if not (complete & (true_ones == k)).any():
+        counts = reported[complete & (true_ones == k)]
+        if not counts.size:
             raise ConfigurationError(
                 f"no round in which {k} members have label 1 and all {size} reported", field="rounds"
             )
-    samples = [
-        OnesSample(cluster_size=size, ones=k, counts=reported[complete & (true_ones == k)]) for k in (ones, ones + 1)
-    ]
+        samples.append(OnesSample(cluster_size=size, ones=k, counts=counts))
     event = best_event(
         cluster_size=size,
         flip_probability=flip_probability,

@@ -111,10 +111,9 @@ def conformance(
     Args:
         *observed: Whole rounds, counts of reported ones, or both. They must be independent of each other.
         flip_probability: Flip probability that the mechanism claims to use, or one for each cluster size.
-        significance: Probability that a correct mechanism fails.
 
     Raises:
-        ConfigurationError: A number is out of range, or no test can use the data.
+        ConfigurationError: No test can use the data.
     """
     rounds = [part for part in observed if isinstance(part, Rounds)]
     samples = [part for part in observed if isinstance(part, OnesSample)]

@@ -26,16 +26,13 @@ from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.auditing import p_values, ranges
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE, Conformance, conformance
 from p2p_labeldp.auditing.lower_bound import LowerBound
 from p2p_labeldp.auditing.mechanism import Mechanism, ShowsRounds, measured_epsilon
-from p2p_labeldp.auditing.observations import Array
+from p2p_labeldp.auditing.observations import Array, Reals
 from p2p_labeldp.errors import check_integer, check_number
-
-Reals = npt.NDArray[np.float64]
 
 ROUNDING = 1e-9  # allowed error of a stated value, for floating-point rounding
 
@@ -69,14 +66,10 @@ def check(
     """Tests all requirements that apply to the mechanism.
 
     Args:
-        mechanism: The mechanism to test.
         cluster_size: Number of labels in one run of the mechanism. 1 is enough for a local mechanism.
         seed: Seed of the generators that the mechanism gets.
         trials: Runs on each data set of the audit.
         rows: Runs for the other requirements.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
     classes = check_integer(mechanism.classes, "classes", least=2)
     check_integer(cluster_size, "cluster_size", least=1)

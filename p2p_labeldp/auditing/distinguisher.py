@@ -11,9 +11,8 @@ compose (Karlin, Total Positivity, 1968, chapter 3), so the likelihood ratio of 
 Neyman and Pearson, the best events are therefore the tails {T >= t} and {T <= t}. Here t is chosen from the
 distributions before any data are drawn, so the choice costs no confidence.
 
-Nothing here comes from the accountant: an audit that used what it checks would prove nothing. Logarithms of binomial
-coefficients are running sums of logarithms of ratios (without the gamma function), and all sums have positive terms
-only.
+Nothing here comes from the accountant. Logarithms of binomial coefficients are running sums of logarithms of ratios
+(without the gamma function), and all sums have positive terms only.
 """
 
 from __future__ import annotations
@@ -22,17 +21,14 @@ import itertools
 import math
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Any
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.lower_bound import clopper_pearson_high, clopper_pearson_low
+from p2p_labeldp.auditing.observations import Array as Counts
+from p2p_labeldp.auditing.observations import Reals
 from p2p_labeldp.errors import check_integer
-
-Reals = npt.NDArray[np.float64]
-Counts = npt.NDArray[np.integer[Any]]
 
 NEGLIGIBLE = 1e-30  # relative to the largest: rarer flipped counts change no probability that an audit can observe
 
@@ -66,21 +62,7 @@ def flipped_distribution(*, cluster_size: int, ones: int, flip_probability: floa
 def ones_distribution(
     *, cluster_size: int, ones: int, flip_probability: float, reports: int | None = None, classes: int = 2
 ) -> Reals:
-    """Returns the distribution of T, the number of reports with label 1.
-
-    Args:
-        cluster_size: s, number of members that answer requests.
-        ones: Number of members with true label 1.
-        flip_probability: Probability that a label is replaced by a uniformly drawn other class.
-        reports: r, number of reports that arrived. Default: s.
-        classes: Number of classes.
-
-    Returns:
-        P(T = t), shape (reports + 1,).
-
-    Raises:
-        ConfigurationError: An argument is out of range.
-    """
+    """Returns P(T = t), shape (reports + 1,), if ``ones`` members have true label 1. ``reports`` is s unless given."""
     reports = cluster_size if reports is None else check_integer(reports, "reports", least=0)
     flipped = flipped_distribution(
         cluster_size=cluster_size, ones=ones, flip_probability=flip_probability, classes=classes
@@ -158,19 +140,12 @@ def best_event(
     """Returns the tail event with the largest expected bound on epsilon for ``trials`` rounds of each neighbour.
 
     Args:
-        cluster_size: Number of members, s.
-        flip_probability: Probability f that a label is flipped.
         trials: Number of rounds that will be run on each of the two data sets.
-        delta: Delta at which epsilon is to be bounded.
         alpha: Error probability of each of the two one-sided Clopper-Pearson bounds.
         ones: Number of members with label 1 in the first data set; its neighbour has one more. The privacy loss is
             largest at or next to 0, or by symmetry at s - 1.
         direction: Direction of the event. Default: the one with the larger expected bound, chosen before the data.
-        classes: Number of classes, K.
         reports: Number of reports in a round. Default: s.
-
-    Raises:
-        ConfigurationError: An argument is out of range.
     """
     check_integer(trials, "trials", least=1)
     ranges.delta(delta)
@@ -183,22 +158,13 @@ def best_event(
     )
     events = []
     for side in Direction if direction is None else (direction,):
-        favoured, other = (low, high) if side is Direction.ADD else (high, low)
-        p, q = tail_probabilities(favoured, side), tail_probabilities(other, side)
+        p, q = _tails(low, high, side)
         numerator = np.maximum(clopper_pearson_low(trials * p, trials, alpha) - delta, 0.0)
         with np.errstate(divide="ignore"):
             expected = np.log(numerator) - np.log(clopper_pearson_high(trials * q, trials, alpha))
         # If all expected bounds are 0, choose the event with the largest expected excess.
         t = int(np.argmax(expected) if expected.max() > 0 else np.argmax(p - q))
-        event = TailEvent(
-            ones=ones,
-            direction=side,
-            threshold=t,
-            probability=float(p[t]),
-            probability_neighbour=float(q[t]),
-            expected_epsilon_lower=max(0.0, float(expected[t])),
-        )
-        events.append(event)
+        events.append(_event(ones, side, t, p, q, expected))
     return max(events, key=lambda event: event.expected_epsilon_lower)
 
 
@@ -209,26 +175,34 @@ def expected_attack(*, cluster_size: int, flip_probability: float, delta: float)
     members only pairs with up to 9 ones are searched: the worst pair had at most 3 in every case that was computed.
     """
     pairs = cluster_size // 2 + 1 if cluster_size <= 32 else 9
-    laws = [
+    distributions = [
         ones_distribution(cluster_size=cluster_size, ones=k, flip_probability=flip_probability)
         for k in range(pairs + 1)
     ]
     events = []
     for k, side in itertools.product(range(pairs), Direction):
-        p, q = (tail_probabilities(law, side) for law in laws[k : k + 2][:: 1 if side is Direction.ADD else -1])
+        p, q = _tails(distributions[k], distributions[k + 1], side)
         with np.errstate(all="ignore"):
             losses = np.where(p > delta, np.log((p - delta) / q), -np.inf)
-        t = int(losses.argmax())
-        event = TailEvent(
-            ones=k,
-            direction=side,
-            threshold=t,
-            probability=float(p[t]),
-            probability_neighbour=float(q[t]),
-            expected_epsilon_lower=max(0.0, float(losses[t])),
-        )
-        events.append(event)
+        events.append(_event(k, side, int(losses.argmax()), p, q, losses))
     return max(events, key=lambda event: event.expected_epsilon_lower)
+
+
+def _tails(fewer: Reals, more: Reals, direction: Direction) -> tuple[Reals, Reals]:
+    """Returns the tails of two neighbours' distributions, first those of the neighbour that makes them more likely."""
+    favoured, other = (fewer, more) if direction is Direction.ADD else (more, fewer)
+    return tail_probabilities(favoured, direction), tail_probabilities(other, direction)
+
+
+def _event(ones: int, direction: Direction, t: int, p: Reals, q: Reals, epsilons: Reals) -> TailEvent:
+    return TailEvent(
+        ones=ones,
+        direction=direction,
+        threshold=t,
+        probability=float(p[t]),
+        probability_neighbour=float(q[t]),
+        expected_epsilon_lower=max(0.0, float(epsilons[t])),
+    )
 
 
 def _log_choose(n: int) -> Reals:

@@ -9,19 +9,14 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
-from typing import Any
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.auditing import p_values, ranges, shared_randomness
 from p2p_labeldp.auditing.distinguisher import binomial_distribution, flipped_distribution, ones_distribution
-from p2p_labeldp.auditing.observations import OnesSample, Rounds
+from p2p_labeldp.auditing.observations import Array, OnesSample, Reals, Rounds
 from p2p_labeldp.auditing.p_values import Sample
 from p2p_labeldp.errors import ConfigurationError
-
-Array = npt.NDArray[np.integer[Any]]
-Reals = npt.NDArray[np.float64]
 
 
 class Flips:
@@ -37,7 +32,6 @@ class Flips:
             self._by_size[size] = ranges.flip(claimed[size] if isinstance(claimed, Mapping) else claimed, classes)
 
     def of(self, size: int) -> float:
-        """Returns the stated flip probability for clusters of ``size`` members."""
         return self._by_size[size]
 
 
@@ -48,7 +42,6 @@ class Findings:
         self.by_name: dict[str, list[float]] = {}
 
     def add(self, name: str, *p: float) -> None:
-        """Adds p-values of the test ``name``."""
         self.by_name.setdefault(name, []).extend(p)
 
 
@@ -166,18 +159,18 @@ def check_mates(found: Findings, part: Rounds) -> None:
     s = part.cluster_size
     drawn = part.mates >= 0
     row, column = np.nonzero(drawn)
-    mates = part.mates[drawn].astype(np.int64)
+    selected = part.mates[drawn].astype(np.int64)
     uniform = np.full(s, 1.0 / s)
     blocks = min(shared_randomness.BLOCKS, s)
-    block = mates * blocks // s
+    block = selected * blocks // s
     block_shares = np.bincount(np.arange(s) * blocks // s) / s
     member = (row % part.clusters) * s + column
     of_member = np.bincount(member * blocks + block, minlength=part.clusters * s * blocks).reshape(-1, blocks)
     found.add(
         "mate_uniformity",
-        p_values.multinomial(np.bincount(mates, minlength=s), uniform),
+        p_values.multinomial(np.bincount(selected, minlength=s), uniform),
         p_values.multinomial(np.bincount(block, minlength=blocks), block_shares),
-        p_values.multinomial(np.bincount((mates - column) % s, minlength=s), uniform),
+        p_values.multinomial(np.bincount((selected - column) % s, minlength=s), uniform),
         p_values.multinomial(of_member, block_shares),
     )
     complete = drawn.all(axis=1)
@@ -192,8 +185,8 @@ def check_self_picks(found: Findings, rounds: Sequence[Rounds]) -> None:
     """Tests whether peers select themselves with probability 1 / cluster size, over all ``rounds`` together."""
     drawn = [(part, part.mates) for part in rounds if part.mates is not None]
     if drawn:
-        picks = sum(int(np.count_nonzero(mates == np.arange(part.cluster_size))) for part, mates in drawn)
-        draws = np.array([int(np.count_nonzero(mates >= 0)) for _, mates in drawn])
+        picks = sum(int(np.count_nonzero(selected == np.arange(part.cluster_size))) for part, selected in drawn)
+        draws = np.array([int(np.count_nonzero(selected >= 0)) for _, selected in drawn])
         probability = np.array([1.0 / part.cluster_size for part, _ in drawn])
         found.add("self_picks", p_values.poisson_binomial(picks, draws, probability))
 

@@ -218,8 +218,8 @@ def _check_answers(seen: Witnessed) -> Iterable[str]:
             yield f"{answer.peer} answered a request for another round or roster"
         if answer.at > seen.exchange_of(answer.peer)[1] + 1e-9:
             yield f"{answer.peer} answered after the exchange deadline"
-    for (peer, asker), boxes in given.items():
-        if len(boxes) > 1:
+    for (peer, asker), answers in given.items():
+        if len(answers) > 1:
             yield f"{peer} gave {asker} two different answers"
     for peer, different in labels.items():
         if len(different) > 1:
@@ -231,7 +231,7 @@ def _check_answers(seen: Witnessed) -> Iterable[str]:
 
 def _check_accepted_reports(seen: Witnessed) -> Iterable[str]:
     receipts, sent = set(seen.receipts), set(seen.sent_reports)
-    counts: dict[Name, int] = defaultdict(int)
+    counts: Counter[Name] = Counter()
     for event in seen.facts:
         if isinstance(event, Accepted):
             counts[event.peer] += 1
@@ -260,7 +260,7 @@ def _check_accepted_reports(seen: Witnessed) -> Iterable[str]:
 def _check_tallies(seen: Witnessed) -> Iterable[str]:
     ready = {event.peer: event for event in seen.facts if isinstance(event, Ready)}
     tallies = {event.peer: event for event in seen.facts if isinstance(event, Tallied)}
-    mates = {event.peer: event.mate for event in seen.facts if isinstance(event, Asked)}
+    selected = {event.peer: event.mate for event in seen.facts if isinstance(event, Asked)}
     reported = {event.peer for event in _honest(seen, Reported)} | {peer for peer, _ in seen.sent_reports}
     for peer in reported - seen.liars:
         roster, tally = seen.commitments.get(peer), tallies.get(peer)
@@ -270,7 +270,7 @@ def _check_tallies(seen: Witnessed) -> Iterable[str]:
         counted, holding = _names(tally.ready, roster), _names(tally.holding, roster)
         if peer not in ready or not ready[peer].holding or peer not in counted:
             yield f"{peer} reported without being ready"
-        if mates.get(peer) not in counted:
+        if selected.get(peer) not in counted:
             yield f"{peer} reported although its selected member was not ready"
         if len(holding) < holding_minimum(len(roster.members), seen.rules.tolerated_loss):
             yield f"{peer} reported although too few members held an answer"

@@ -21,13 +21,11 @@ from decimal import ROUND_FLOOR, Context
 from typing import Any
 
 import numpy as np
-import numpy.typing as npt
-from scipy import special
+import scipy  # loads its slow parts at their first use
 
 from p2p_labeldp.auditing import ranges
+from p2p_labeldp.auditing.observations import Reals
 from p2p_labeldp.errors import ConfigurationError, check_integer
-
-Reals = npt.NDArray[np.float64]
 
 CONFIDENCE = 0.99
 """Default confidence. At 0.95, one in forty audits of a perfectly private mechanism would give a bound above 0."""
@@ -36,14 +34,14 @@ CONFIDENCE = 0.99
 def clopper_pearson_low(successes: Any, trials: int, alpha: float) -> Reals:
     """Returns the lower confidence limit of a success probability, at confidence 1 - ``alpha``, elementwise."""
     x = np.asarray(successes, dtype=np.float64)
-    ends = special.betaincinv(np.maximum(x, 1e-300), trials - x + 1.0, alpha)
+    ends = scipy.special.betaincinv(np.maximum(x, 1e-300), trials - x + 1.0, alpha)
     return np.asarray(np.where(x <= 0.0, 0.0, ends))
 
 
 def clopper_pearson_high(successes: Any, trials: int, alpha: float) -> Reals:
     """Returns the upper confidence limit of a success probability, at confidence 1 - ``alpha``, elementwise."""
     x = np.asarray(successes, dtype=np.float64)
-    ends = special.betainccinv(x + 1.0, np.maximum(trials - x, 1e-300), alpha)
+    ends = scipy.special.betainccinv(x + 1.0, np.maximum(trials - x, 1e-300), alpha)
     return np.asarray(np.where(x >= trials, 1.0, ends))
 
 
@@ -57,9 +55,6 @@ class Tally:
         trials: Number of runs on this data set.
         hits_neighbour: Number of runs in which the event occurred, on the other data set.
         trials_neighbour: Number of runs on the other data set.
-
-    Raises:
-        ConfigurationError: A number of hits is negative or larger than the number of trials.
     """
 
     direction: str
@@ -103,16 +98,7 @@ class LowerBound:
 
 
 def lower_bound(*tallies: Tally, delta: float, confidence: float = CONFIDENCE) -> LowerBound:
-    """Returns the largest lower bound on epsilon from any of ``tallies``, corrected for their number (union bound).
-
-    Args:
-        *tallies: For each event, how often it occurred on two neighbouring data sets.
-        delta: Delta of the bound, in [0, 1).
-        confidence: Confidence of the whole statement, in (0, 1).
-
-    Raises:
-        ConfigurationError: There is no tally, or a number is out of range.
-    """
+    """Returns the largest lower bound on epsilon from any of ``tallies``, corrected for their number (union bound)."""
     if not tallies:
         raise ConfigurationError("none given; at least one is needed", field="tallies")
     ranges.delta(delta)

@@ -71,13 +71,7 @@ class ShowsRounds(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Source:
-    """Adapts a mechanism to the functions that ``audit`` needs.
-
-    Args:
-        mechanism: A mechanism with two classes.
-        cluster_size: Number of members, s.
-        rng: Random generator of the mechanism. Each call continues it.
-    """
+    """Adapts a mechanism with two classes to the functions that ``audit`` needs. Each call continues ``rng``."""
 
     mechanism: Mechanism
     cluster_size: int
@@ -99,7 +93,6 @@ class Source:
         return Rounds(labels=labels, reports=outputs, classes=self.mechanism.classes)
 
     def sample(self, *, ones: int, rounds: int) -> OnesSample:
-        """Calls the method ``ones`` and wraps its counts in a ``OnesSample``."""
         return OnesSample(cluster_size=self.cluster_size, ones=ones, counts=self.ones(ones=ones, rounds=rounds))
 
 
@@ -140,15 +133,8 @@ def measured_epsilon(
     second half counts how often this event occurs. A union bound covers all pairs.
 
     Args:
-        mechanism: Any mechanism.
         cluster_size: Number of labels in one run. 1 is enough for a local mechanism.
         trials: Number of runs on each data set of each pair.
-        rng: Random generator of the runs.
-        delta: Delta of the bound.
-        confidence: Confidence of the bound, over all pairs.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
     check_integer(cluster_size, "cluster_size", least=1)
     check_integer(trials, "trials", least=2)

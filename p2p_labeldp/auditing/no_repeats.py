@@ -6,8 +6,7 @@ recorded twice with the same content, because a restarted peer repeats what it r
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Event, Flipped, Name, Outcome
@@ -23,14 +22,14 @@ def violations(
         reports: The label in each peer's report that the learner has at the end.
         liars: Malicious peers. The learner accepts at most one report of each, with any content.
     """
-    mates, flips, rosters, outcomes, labels = (_DistinctValues() for _ in range(5))
+    selections, flips, rosters, outcomes, labels = (_DistinctValues() for _ in range(5))
     answered: set[Name] = set()
     for event in facts:
         if event.peer in liars and not isinstance(event, Accepted):
             continue
         match event:
             case Asked():
-                mates.add(event.peer, event.mate)
+                selections.add(event.peer, event.mate)
             case Answered():
                 answered.add(event.peer)
             case Flipped():
@@ -42,51 +41,37 @@ def violations(
                 labels.add(event.peer, event.label)
 
     faults = [
-        *mates.twice("selected a second member"),
+        *selections.twice("selected a second member"),
         *flips.twice("flipped its label a second time"),
         *rosters.twice("released its label in a second roster"),
         *outcomes.twice("ended the round twice"),
         *labels.twice("had two reports accepted"),
-        *(f"{peer} answered although no flipped label of it is recorded as spent" for peer in answered - flips.names),
-        *(f"the accepted report of {peer} is lost" for peer in labels.names - reports.keys()),
-        *(f"the learner has a report of {peer} that it did not accept" for peer in reports.keys() - labels.names),
+        *(f"{peer} answered although no flipped label of it is recorded as spent" for peer in answered - flips.keys()),
+        *(f"the accepted report of {peer} is lost" for peer in labels.keys() - reports.keys()),
+        *(f"the learner has a report of {peer} that it did not accept" for peer in reports.keys() - labels.keys()),
         *(
             f"{peer} has a receipt, but the learner has no report of it"
-            for peer, (outcome, _) in outcomes.items()
+            for peer, ((outcome, _), *_) in outcomes.items()
             if outcome is Outcome.REPORTED and peer not in reports
         ),
     ]
     for peer, label in reports.items():
-        selected = mates.get(peer)
+        selected = selections[peer][0] if peer in selections else None
         if peer in liars or selected in liars:
             continue
         if selected is None:
             faults.append(f"{peer} reported without having sent a request")
-        elif flips.get(selected) is None or flips.get(selected)[2] != label:
+        elif selected not in flips or flips[selected][0][2] != label:
             faults.append(f"{peer} reported another label than {selected}, its selected member, released")
     return sorted(faults)
 
 
-class _DistinctValues:
-    """The distinct values that each peer recorded for one kind of event."""
+class _DistinctValues(dict[Name, list[Any]]):
+    """The distinct values that each peer recorded for one kind of event, in their order."""
 
-    def __init__(self) -> None:
-        self._values: dict[Name, dict[Hashable, None]] = defaultdict(dict)
-
-    def add(self, peer: Name, what: Hashable) -> None:
-        self._values[peer][what] = None
-
-    @property
-    def names(self) -> set[Name]:
-        return set(self._values)
-
-    def get(self, peer: Name) -> Any:
-        return next(iter(self._values[peer]), None) if peer in self._values else None
-
-    def items(self) -> list[tuple[Name, Any]]:
-        return [(peer, next(iter(values))) for peer, values in self._values.items()]
+    def add(self, peer: Name, value: object) -> None:
+        if value not in self.setdefault(peer, []):
+            self[peer].append(value)
 
     def twice(self, what: str) -> list[str]:
-        return [
-            f"{peer} {what}: {', '.join(map(str, values))}" for peer, values in self._values.items() if len(values) > 1
-        ]
+        return [f"{peer} {what}: {', '.join(map(str, values))}" for peer, values in self.items() if len(values) > 1]

@@ -10,15 +10,15 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE, LowerBound, Tally, lower_bound
+from p2p_labeldp.auditing.observations import Array
 
 CHUNK = 1000  # rounds at a time
 
 
 def audit_count(
-    draw: Callable[[int, int], npt.NDArray[np.int64]],
+    draw: Callable[[int, int], Array],
     *,
     trials: int,
     delta: float = 0.0,
@@ -29,8 +29,6 @@ def audit_count(
     Args:
         draw: Takes the true count and a number of rounds, and returns the noisy count of each.
         trials: Total number of rounds, half with true count 0 and half with true count 1.
-        delta: Delta of the bound.
-        confidence: Confidence of the bound.
     """
     each, seen = trials // 2, np.zeros((2, 4), dtype=np.int64)  # by true count: below 0, 0, 1, above 1
     for start in range(0, each, CHUNK):

@@ -16,6 +16,7 @@ import numpy.typing as npt
 from p2p_labeldp.errors import ConfigurationError, check_integer
 
 Array = npt.NDArray[np.integer[Any]]
+Reals = npt.NDArray[np.float64]
 
 UNSEEN = -1
 
@@ -34,10 +35,6 @@ class Rounds:
         reports: Labels in the accepted reports.
         clusters: Number of clusters in a round. The number of rows is a multiple of it. With 1, each row is another
             round of the same cluster.
-        classes: Number of classes, K.
-
-    Raises:
-        ConfigurationError: Shapes differ, values are out of range, or all arrays are missing.
     """
 
     labels: Array | None = None
@@ -76,14 +73,11 @@ class Rounds:
     @property
     def shape(self) -> tuple[int, int]:
         """Shape of the arrays: (rows, cluster_size)."""
-        for array in (self.reports, self.mates, self.flipped, self.labels):
-            if array is not None:
-                return (array.shape[0], array.shape[1])
-        raise AssertionError
+        array = next(one for one in (self.reports, self.mates, self.flipped, self.labels) if one is not None)
+        return (array.shape[0], array.shape[1])
 
     @property
     def cluster_size(self) -> int:
-        """Number of members, s."""
         return self.shape[1]
 
 
@@ -91,13 +85,7 @@ class Rounds:
 class OnesSample:
     """Number T of reported ones in independent rounds, in which ``ones`` members have label 1 and all reported.
 
-    Args:
-        cluster_size: Number of members, s.
-        ones: Number k of members with label 1.
-        counts: T of each round, shape (rounds,).
-
-    Raises:
-        ConfigurationError: A value is outside 0 .. cluster_size.
+    ``counts`` has T of each round, shape (rounds,).
     """
 
     cluster_size: int

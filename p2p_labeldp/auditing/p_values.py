@@ -11,14 +11,12 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
-import numpy.typing as npt
-from scipy import special
+import scipy  # loads its slow parts at their first use
 
-Reals = npt.NDArray[np.float64]
-Counts = npt.NDArray[np.integer[Any]]
+from p2p_labeldp.auditing.observations import Array as Counts
+from p2p_labeldp.auditing.observations import Reals
 
 IMPOSSIBLE = 0.0
 """P-value of an observation that the mechanism cannot produce."""
@@ -34,7 +32,7 @@ def binomial_at_least(successes: int, trials: int, probability: float) -> float:
     """Returns P(Bin(trials, probability) >= successes)."""
     if successes <= 0:
         return 1.0
-    return float(special.betainc(successes, trials - successes + 1.0, probability))
+    return float(scipy.special.betainc(successes, trials - successes + 1.0, probability))
 
 
 def binomial(successes: int, trials: int, probability: float) -> float:
@@ -54,8 +52,7 @@ def chernoff(total: float, log_moment: Callable[[float], float], *, scale: float
     Args:
         total: Observed value of X.
         log_moment: Logarithm of the moment generating function, u -> log E e^(uX).
-        scale: Approximate size of u, about the inverse of the standard deviation of X. The search covers up to 4,000
-            times this.
+        scale: Approximate size of u, about the inverse of the standard deviation of X.
     """
     if total == 0.0:
         return 1.0
@@ -70,8 +67,7 @@ def chernoff(total: float, log_moment: Callable[[float], float], *, scale: float
 
 
 def poisson_binomial(successes: int, trials: Counts, probabilities: Reals) -> float:
-    """Two-sided test for a sum of independent Bin(trials[g], probabilities[g]), shapes (groups,). Exact if all
-    probabilities are equal."""
+    """Two-sided test for a sum of independent Bin(trials[g], probabilities[g]). Exact for equal probabilities."""
     p, n = np.asarray(probabilities)[trials > 0], np.asarray(trials, dtype=np.float64)[trials > 0]
     if p.size == 0:
         return 1.0
@@ -112,7 +108,7 @@ def multinomial(observed: Counts, law: Reals) -> float:
     if freedom < 1:
         return 1.0
     expected = tables.sum(axis=1, keepdims=True) * law
-    divergence = float(special.rel_entr(tables[:, law > 0.0], expected[:, law > 0.0]).sum(axis=1).max())
+    divergence = float(scipy.special.rel_entr(tables[:, law > 0.0], expected[:, law > 0.0]).sum(axis=1).max())
     if divergence <= freedom:
         return 1.0
     p = math.exp(freedom - divergence + freedom * math.log(divergence / freedom))
@@ -125,12 +121,7 @@ LEVELS = (0.5, *(level for j in range(2, 13) for level in (2.0**-j, 1.0 - 2.0**-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Sample:
-    """Independent draws that should all have the same distribution.
-
-    Args:
-        law: P(value = t), shape (values,).
-        counts: How often each value occurred, shape (values,).
-    """
+    """Independent draws in which the value t should have probability ``law[t]``, and occurred ``counts[t]`` times."""
 
     law: Reals
     counts: Counts

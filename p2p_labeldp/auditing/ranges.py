@@ -26,8 +26,7 @@ def confidence(value: float) -> float:
 
 
 def flip(value: float, classes: int = 2) -> float:
-    """Returns ``value`` if it is in [0, (classes - 1) / classes]. Above that, the true label would be the least likely
-    output."""
+    """Returns ``value`` if it is in [0, (K - 1)/K]. Above that, the true label would be the least likely output."""
     check_integer(classes, "classes", least=2)
     return check_number(value, "flip_probability", least=0, most=(classes - 1) / classes)
 

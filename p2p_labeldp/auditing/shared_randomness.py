@@ -6,14 +6,12 @@ the same choices in every round. So these tests compare peers with peers and rou
 
 from __future__ import annotations
 
-from typing import Any
-
 import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.auditing import p_values
+from p2p_labeldp.auditing.observations import Array
 
-Array = npt.NDArray[np.integer[Any]]
 Bools = npt.NDArray[np.bool_]
 
 COMPARISONS = 50_000_000
@@ -31,7 +29,6 @@ def repeated_choices(mates: Array, cluster_size: int) -> float:
     Args:
         mates: Uniform choices among ``cluster_size``, shape (rows, columns); -1 means no choice. Columns are peers and
             rows are rounds, or the other way round.
-        cluster_size: Number of members, s.
     """
     rows, columns = _affordable(*mates.shape)
     if columns < 2 or cluster_size < 2:
@@ -52,13 +49,10 @@ def repeated_choices(mates: Array, cluster_size: int) -> float:
 
 
 def common_events(events: Bools, chance_of_both: float) -> float:
-    """Tests whether two columns share a rare event more often than ``chance_of_both``. Returns the p-value of the most
-    similar pair, times the number of pairs.
+    """Tests whether two columns share a rare event in a row more often than with probability ``chance_of_both``.
 
-    Args:
-        events: Whether the event, such as a flip, happened in each round (row) to each peer (column). The rows are
-            independent.
-        chance_of_both: Probability that the event happens to both columns in one row.
+    Returns the p-value of the most similar pair, times the number of pairs. ``events`` says whether the event, such as
+    a flip, happened in each round (row) to each peer (column). The rows are independent.
     """
     rows, columns = _affordable(*events.shape)
     if columns < 2:
@@ -76,10 +70,7 @@ def lagged_choices(mates: Array, cluster_size: int, lag: int) -> float:
     Differences modulo s of independent uniform choices are independent and uniform too, along each of the ``lag``
     interleaved chains. So the test checks that the differences are uniform, and that 1/s of them are 0.
 
-    Args:
-        mates: Choices in the order of the peers, shape (n,); -1 means no choice.
-        cluster_size: Number of members, s.
-        lag: Distance between the compared places.
+    ``mates`` has the choices in the order of the peers, shape (n,); -1 means no choice.
     """
     if lag >= mates.size or cluster_size < 2:
         return 1.0

@@ -12,9 +12,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
-import numpy.typing as npt
 
-from p2p_labeldp.auditing.observations import UNSEEN, Rounds
+from p2p_labeldp.auditing.observations import UNSEEN, Array, Rounds
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Committed, Event, Joined, Name
 
@@ -37,7 +36,6 @@ def rounds_of_facts(
         labels: True labels by name, if they are known: the same for all runs, or one mapping for each run.
         clusters: Cluster of each peer by name. Without it, the events (joined, committed, accepted) tell a peer's
             cluster, and a selected member is in the cluster of the peer that selected it.
-        classes: Number of classes, K.
 
     Raises:
         ConfigurationError: No run has requests or accepted reports, a selected member is in another cluster, or the
@@ -47,7 +45,7 @@ def rounds_of_facts(
     if len(by_run) != len(runs):
         raise ConfigurationError(f"{len(by_run)} given for {len(runs)} runs; give one for each run", field="labels")
     parsed = [_Run(run, clusters, {} if truth is None else truth) for run, truth in zip(runs, by_run, strict=True)]
-    if not any(run.mates or run.reports for run in parsed):
+    if not any(run.selected or run.reports for run in parsed):
         raise ConfigurationError(
             "the events contain no requests and no accepted reports, so there is nothing to audit", field="facts"
         )
@@ -59,7 +57,7 @@ def rounds_of_facts(
     return [
         Rounds(
             labels=None if labels is None else _column(group, lambda run, name, _: run.labels.get(name, UNSEEN)),
-            mates=_column(group, _Run.mate_position),
+            mates=_column(group, _Run.selected_position),
             reports=_column(group, lambda run, name, _: run.reports.get(name, UNSEEN)),
             clusters=len(group) // len(parsed) if same_rosters else 1,
             classes=classes,
@@ -75,29 +73,29 @@ class _Run:
         self, events: Iterable[Event], clusters: Mapping[Name, int] | None, labels: Mapping[Name, int]
     ) -> None:
         self.labels = labels
-        self.mates: dict[Name, Name] = {}
+        self.selected: dict[Name, Name] = {}
         self.reports: dict[Name, int] = {}
         cluster: dict[Name, int] = {}
         for event in events:
             if isinstance(event, Asked):
-                self.mates.setdefault(event.peer, event.mate)
+                self.selected.setdefault(event.peer, event.mate)
             elif isinstance(event, Accepted):
                 self.reports.setdefault(event.peer, event.label)
             if isinstance(event, Joined | Committed | Accepted):
                 cluster[event.peer] = event.cluster
         if clusters is None:
-            _spread(cluster, self.mates)
+            _spread(cluster, self.selected)
         else:
             cluster = dict(clusters)
         self.rosters: Rosters = {}
         for name in sorted(cluster, key=_order):
             self.rosters.setdefault(cluster[name], []).append(name)
 
-    def mate_position(self, name: Name, positions: Mapping[Name, int]) -> int:
+    def selected_position(self, name: Name, positions: Mapping[Name, int]) -> int:
         """Returns the position of the selected member of ``name`` in the roster."""
-        if name not in self.mates:
+        if name not in self.selected:
             return UNSEEN
-        selected = self.mates[name]
+        selected = self.selected[name]
         if selected not in positions:
             raise ConfigurationError(
                 f"{name} requested the label of {selected}, who is not in its cluster", field="facts"
@@ -105,12 +103,12 @@ class _Run:
         return positions[selected]
 
 
-def _spread(cluster: dict[Name, int], mates: Mapping[Name, Name]) -> None:
+def _spread(cluster: dict[Name, int], selections: Mapping[Name, Name]) -> None:
     """Assigns peers without a known cluster to the cluster of a peer that they selected, or that selected them."""
     before = -1
     while len(cluster) != before:
         before = len(cluster)
-        for peer, selected in mates.items():
+        for peer, selected in selections.items():
             if peer in cluster:
                 cluster.setdefault(selected, cluster[peer])
             elif selected in cluster:
@@ -122,7 +120,7 @@ def _order(name: Name) -> tuple[int, str]:
     return (name, "") if isinstance(name, int) else (0, name)
 
 
-def _column(group: Sequence[tuple[_Run, list[Name]]], value: Any) -> npt.NDArray[np.int64]:
+def _column(group: Sequence[tuple[_Run, list[Name]]], value: Any) -> Array:
     rows = []
     for run, roster in group:
         positions = {name: i for i, name in enumerate(roster)}

@@ -100,9 +100,9 @@ class SharedSeed(Simulator):
 
 class OneCoinForFlipAndMate(Simulator):
     def __call__(self, *, labels):
-        coins = self.rng.random(labels.shape)
-        flipped = np.where(coins < self.flip_probability, 1 - labels, labels)
-        mates = (coins * labels.shape[1]).astype(np.int64)
+        randomness = self.rng.random(labels.shape)
+        flipped = np.where(randomness < self.flip_probability, 1 - labels, labels)
+        mates = (randomness * labels.shape[1]).astype(np.int64)
         return Rounds(labels=labels, flipped=flipped, mates=mates, reports=np.take_along_axis(flipped, mates, axis=1))
 
 

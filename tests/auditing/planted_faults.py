@@ -4,29 +4,29 @@ import numpy as np
 
 
 class Correct:
-    """Each subclass overrides one step. ``coins`` and ``choices`` are uniform in [0, 1), shape (rounds, members)."""
+    """Each subclass overrides one step. ``randomness`` and ``choices`` are in [0, 1), shape (rounds, members)."""
 
     classes, flip_probability = 2, 0.1
 
     def sample(self, labels, rng):
-        coins, choices = rng.random(labels.shape), rng.random(labels.shape)
-        return self.reports(labels, coins, self.mates(choices))
+        randomness, choices = rng.random(labels.shape), rng.random(labels.shape)
+        return self.reports(labels, randomness, self.mates(choices))
 
     def mates(self, choices):
         return (choices * choices.shape[1]).astype(int)
 
-    def flips(self, coins):
-        return coins < self.flip_probability
+    def flips(self, randomness):
+        return randomness < self.flip_probability
 
-    def reports(self, labels, coins, mates):
-        return np.take_along_axis(labels ^ self.flips(coins), mates, axis=1)
+    def reports(self, labels, randomness, mates):
+        return np.take_along_axis(labels ^ self.flips(randomness), mates, axis=1)
 
 
 class FlipsTooSeldom(Correct):
     """The flip probability is 20 % too small."""
 
-    def flips(self, coins):
-        return coins < 0.8 * self.flip_probability
+    def flips(self, randomness):
+        return randomness < 0.8 * self.flip_probability
 
 
 class FavouredMember(Correct):
@@ -45,13 +45,13 @@ class SelectsItself(Correct):
 
 
 class FlipsForEachRequest(Correct):
-    def reports(self, labels, coins, mates):
-        return np.take_along_axis(labels, mates, axis=1) ^ self.flips(coins)
+    def reports(self, labels, randomness, mates):
+        return np.take_along_axis(labels, mates, axis=1) ^ self.flips(randomness)
 
 
 class PairsShareACoin(Correct):
-    def flips(self, coins):
-        return np.repeat(super().flips(coins[:, ::2]), 2, axis=1)
+    def flips(self, randomness):
+        return np.repeat(super().flips(randomness[:, ::2]), 2, axis=1)
 
 
 class SometimesTrue(Correct):

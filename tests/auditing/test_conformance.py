@@ -11,7 +11,7 @@ from p2p_labeldp.errors import ConfigurationError
 from . import broken_mechanisms as broken
 
 BOTH = {"flip_rate", "ones_at_zero", "ones_at_size", "ones_given_flips", "joint", "mate_uniformity", "self_picks"}
-COINS = {"shared_coins", "repeated_rounds", "serial_mates", "serial_flips", "flip_apart_from_mate"}
+RANDOMNESS = {"shared_coins", "repeated_rounds", "serial_mates", "serial_flips", "flip_apart_from_mate"}
 
 
 def healthy(seed=1, flip_probability=0.1, rows=100, size=20, **more):
@@ -23,28 +23,36 @@ def parts(rounds, *names, **more):
     return Rounds(**{name: getattr(rounds, name) for name in names}, **more)
 
 
-def test_thousand_correct_runs_pass():
+@pytest.fixture(scope="module")
+def thousand_correct_runs():
+    clusters = ((16, 0.1), (5, 0.3), (40, 0.02), (2, 0.5)) * 250
+    return [
+        conformance(healthy(seed, flip, rows=60, size=size), flip_probability=flip)
+        for seed, (size, flip) in enumerate(clusters)
+    ]
+
+
+def test_thousand_correct_runs_pass(thousand_correct_runs):
     # SIGNIFICANCE is 1e-9, so one of them fails with probability at most 1e-6.
-    for seed in range(1000):
-        size, flip = ((16, 0.1), (5, 0.3), (40, 0.02), (2, 0.5))[seed % 4]
-        result = conformance(healthy(seed, flip, rows=60, size=size), flip_probability=flip)
+    for seed, result in enumerate(thousand_correct_runs):
         assert result.verdict is ConformanceVerdict.PASS, (seed, result.failed)
+
+
+def test_p_values_of_correct_runs_are_rarely_small(thousand_correct_runs):
+    # 250 runs of each cluster, each with a p-value below u with probability at most u. More than the expectation plus
+    # 6 standard deviations has probability below 2e-6 per test.
+    for first in range(4):
+        found = [result.p_values for result in thousand_correct_runs[first::4]]
+        for name in found[0]:
+            values = np.array([p[name] for p in found])
+            for u in (0.5, 0.1, 0.02):
+                assert (values <= u).sum() <= 250 * u + 6 * np.sqrt(250 * u), name
 
 
 def test_complete_rounds_run_every_test():
     result = conformance(healthy(), flip_probability=0.1)
-    assert set(result.p_values) == BOTH | COINS | {"one_flip_for_all", "distinct_mates"}
+    assert set(result.p_values) == BOTH | RANDOMNESS | {"one_flip_for_all", "distinct_mates"}
     assert result.threshold == SIGNIFICANCE / len(result.p_values)
-
-
-def test_p_values_of_correct_runs_are_rarely_small():
-    # 200 runs, each with a p-value below u with probability at most u. More than the expectation plus 6 standard
-    # deviations has probability below 1e-6 per test.
-    found = [conformance(healthy(seed, rows=40), flip_probability=0.1).p_values for seed in range(200)]
-    for name in found[0]:
-        values = np.array([p[name] for p in found])
-        for u in (0.5, 0.1, 0.02):
-            assert (values <= u).sum() <= 200 * u + 6 * np.sqrt(200 * u), name
 
 
 @pytest.mark.parametrize(
@@ -83,9 +91,7 @@ def test_each_size_can_have_its_own_flip_probability():
     assert conformance(*mixed, flip_probability=plan).verdict is ConformanceVerdict.PASS
     assert conformance(*mixed, flip_probability={10: 0.05, 40: 0.2}).verdict is ConformanceVerdict.FAIL
     assert conformance(*mixed, flip_probability=plan).rounds == 600
-    with pytest.raises(
-        ConfigurationError, match="flip_probability: none given for clusters of 40; add one for this size"
-    ):
+    with pytest.raises(ConfigurationError, match=r"^flip_probability: .* 40"):
         conformance(*mixed, flip_probability={10: 0.2})
 
 

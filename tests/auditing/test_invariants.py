@@ -29,11 +29,11 @@ ROSTER = RosterSeen(members=(0, 1), flip_probability=0.1, delta=0.25, holding_mi
 ALL = bytes([3])
 
 
-def told(fact):
-    return msgspec.structs.replace(fact, at=25.0) if isinstance(fact, Accepted | Ended) else fact
+def told(event):
+    return msgspec.structs.replace(event, at=25.0) if isinstance(event, Accepted | Ended) else event
 
 
-FACTS = [
+EVENTS = [
     *map(told, WELL),
     *(Committed(peer=i, cluster=0, size=2) for i in (0, 1)),
     *(Held(peer=i, at=14.0) for i in (0, 1)),
@@ -45,7 +45,7 @@ FACTS = [
 ANSWERS = [Given(peer=1, asker=i, ask=b"a", box=bytes([i]), label=0, in_place=True, at=14.0) for i in (0, 1)]
 WENT_WELL = Witnessed(
     rules=RULES,
-    facts=FACTS,
+    facts=EVENTS,
     reports=REPORTS,
     rosters={0: ROSTER},
     running=frozenset({0, 1, "learner"}),
@@ -59,7 +59,7 @@ WENT_WELL = Witnessed(
 
 
 def seen(*facts, without=(), **changes):
-    kept = [fact for fact in FACTS if not isinstance(fact, without or ())]
+    kept = [event for event in EVENTS if not isinstance(event, without or ())]
     return dataclasses.replace(WENT_WELL, facts=[*kept, *facts], **changes)
 
 

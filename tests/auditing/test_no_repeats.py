@@ -36,7 +36,7 @@ def test_correct_round_has_no_violations():
 
 
 def test_event_repeated_after_a_restart_counts_once():
-    later = [msgspec.structs.replace(fact, at=99.0) for fact in WELL]
+    later = [msgspec.structs.replace(event, at=99.0) for event in WELL]
     assert violations([*WELL, *later], reports=REPORTS) == []
 
 

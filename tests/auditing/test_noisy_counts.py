@@ -3,16 +3,16 @@
 from p2p_labeldp import audit
 from p2p_labeldp.mechanisms.masked_counts import Group
 
-TERMS = {"mechanism": "masked_counts", "cluster_size": 20, "trials": 100_000, "confidence": 1 - 1e-6}
+PARAMETERS = {"mechanism": "masked_counts", "cluster_size": 20, "trials": 100_000, "confidence": 1 - 1e-6}
 
 
 def test_the_fewest_honest_members_pass_with_a_bound_near_epsilon():
-    found = audit(**TERMS)
+    found = audit(**PARAMETERS)
     assert found.verdict == "pass"
     assert 0.9 < found.epsilon_lower <= 1
 
 
 def test_noise_that_was_made_for_all_members_is_found_if_a_fifth_is_missing(monkeypatch):
     monkeypatch.setattr(Group, "honest", property(lambda group: group.size))
-    found = audit(**TERMS, honest=16)
+    found = audit(**PARAMETERS, honest=16)
     assert (found.verdict, found.failed) == ("fail", ("epsilon",))

@@ -25,8 +25,6 @@ def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: floa
     Args:
         rounds: True labels, selected members and reports.
         words: The peers' random 64-bit words, shape (rows, cluster size, words of a peer).
-        delta: Delta at which epsilon is computed.
-        confidence: Confidence of the interval.
 
     Raises:
         NoInterval: The rounds contradict an assumption, or are too few.
@@ -35,14 +33,14 @@ def by_flip_rate(rounds: Rounds, words: Array, *, delta: float, confidence: floa
         raise NoInterval("no report was observed together with its origin and true label")
     size, uniform = rounds.cluster_size, words / 2.0**64
     row, peer = np.nonzero((rounds.mates >= 0) & (rounds.reports >= 0))
-    mate = rounds.mates[row, peer]
-    if wrong := np.count_nonzero(mate != (uniform[row, peer, MATE_WORD] * size).astype(int)):
-        raise NoInterval(f"{wrong} of {len(mate)} peers selected another member than their random word gives")
-    flipped, word = rounds.reports[row, peer] != rounds.labels[row, mate], uniform[row, mate, FLIP_WORD]
+    selected = rounds.mates[row, peer]
+    if wrong := np.count_nonzero(selected != (uniform[row, peer, MATE_WORD] * size).astype(int)):
+        raise NoInterval(f"{wrong} of {len(selected)} peers selected another member than their random word gives")
+    flipped, word = rounds.reports[row, peer] != rounds.labels[row, selected], uniform[row, selected, FLIP_WORD]
     a, b = float(word[flipped].max(initial=0)), float(word[~flipped].min(initial=1))
     if a >= b:
         raise NoInterval("the flips do not depend on the member's own random word alone")
-    members = len(np.unique(row * size + mate))
+    members = len(np.unique(row * size + selected))
     slack = 1 - ((1 - confidence) / 2) ** (1 / members)
     rates = max(b, a + slack), (a + b) / 2, min(a, b - slack)
     if rates[2] <= 0:

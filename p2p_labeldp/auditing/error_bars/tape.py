@@ -29,7 +29,6 @@ class Tape:
         mechanism: Any mechanism. If its attribute ``takes_stacks`` is true, it gets all data sets in one call, and
             must not change its draws.
         rows: Number of independent rounds in each run.
-        rng: Source of the draws.
     """
 
     def __init__(self, mechanism: Mechanism, rows: int, rng: np.random.Generator) -> None:

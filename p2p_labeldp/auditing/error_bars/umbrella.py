@@ -20,14 +20,14 @@ from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
-from scipy import ndimage, special
+import scipy  # loads its slow parts at their first use
 
 from p2p_labeldp.auditing.conformance import SIGNIFICANCE
-from p2p_labeldp.auditing.distinguisher import Direction, Reals, TailEvent, expected_attack, ones_distribution
+from p2p_labeldp.auditing.distinguisher import Direction, TailEvent, expected_attack, ones_distribution
 from p2p_labeldp.auditing.error_bars.estimate import UMBRELLA_SAMPLING, Estimate, NoInterval
 from p2p_labeldp.auditing.error_bars.tape import Tape
 from p2p_labeldp.auditing.mechanism import Mechanism
-from p2p_labeldp.auditing.observations import Array
+from p2p_labeldp.auditing.observations import Array, Reals
 from p2p_labeldp.errors import ConfigurationError, check_integer
 
 STEPS = 300_000
@@ -61,11 +61,7 @@ def by_umbrella_sampling(
 
     Args:
         mechanism: The code to measure. All its randomness must come from the generator that it gets.
-        cluster_size: Number of members, s.
-        delta: Delta at which epsilon is measured.
-        confidence: Confidence of the interval.
         steps: Length of the final run. Four times as many halve the interval.
-        rng: Source of all draws.
         progress: Gets the state of the work as text, very often.
 
     Raises:
@@ -81,13 +77,13 @@ def by_umbrella_sampling(
         expected = expected_attack(cluster_size=cluster_size, flip_probability=rate, delta=delta)
         chains = _Chains(mechanism, cluster_size, common, expected.ones, suspect, steps, rng, progress)
         attacks.append(_pilot(chains, expected, rate, delta, steps))
-    attack = max(attacks, key=lambda one: one.promise)
+    attack = max(attacks, key=lambda one: one.pilot_epsilon)
     attack.chains.walk(attack.boost, _BURN_IN * len(attack.chains.rows), "warm-up")
     seen = attack.chains.walk(attack.boost, steps, "final run")
     epsilon, error = (float(values[attack.event]) for values in _losses(seen, delta, attack.ramp))
     if error == math.inf:
         raise NoInterval("too few chains reached the event on both data sets; more steps can help")
-    margin, wide = (-float(special.stdtrit(_GROUPS - 1, p)) * error for p in ((1 - confidence) / 2, SIGNIFICANCE))
+    margin, wide = (-float(scipy.special.stdtrit(_GROUPS - 1, p)) * error for p in ((1 - confidence) / 2, SIGNIFICANCE))
     return Estimate(
         epsilon_measured=max(0.0, epsilon),
         epsilon_measured_low=max(0.0, epsilon - margin),
@@ -186,7 +182,7 @@ class _Attack:
     event: tuple[int, ...]
     ramp: int
     boost: Reals
-    promise: float
+    pilot_epsilon: float
 
     def __str__(self) -> str:
         (upper, condition, threshold), rare, suspect = self.event, self.chains.rare, self.chains.suspect
@@ -210,15 +206,15 @@ def _pilot(chains: _Chains, expected: TailEvent, rate: float, delta: float, step
     event: tuple[int, ...] = (int(expected.direction is Direction.REMOVE), 0, expected.threshold)
     ramp = _ramp(chains.size, rate, expected, delta, steps)
     epsilon, error = _losses(seen, delta, ramp)
-    promise = expected.expected_epsilon_lower
-    if not (epsilon - _CLEARLY * error).max() <= promise <= epsilon[event] + _CLEARLY * error[event]:
+    pilot_epsilon = expected.expected_epsilon_lower
+    if not (epsilon - _CLEARLY * error).max() <= pilot_epsilon <= epsilon[event] + _CLEARLY * error[event]:
         event = tuple(map(int, np.unravel_index(np.argmax(epsilon - 3 * error), epsilon.shape)))
-        promise = epsilon[event]
+        pilot_epsilon = epsilon[event]
     tail = tails[event[0]]
     edge = max(tail[event[2]], delta)
     boost = edge / np.maximum(tail, edge)
     boost *= 1 + 5 * np.minimum(1, 1.5 * boost) ** 2  # about half of the steps are spent at the threshold or beyond
-    return _Attack(chains=chains, event=event, ramp=ramp, boost=boost, promise=promise)
+    return _Attack(chains=chains, event=event, ramp=ramp, boost=boost, pilot_epsilon=pilot_epsilon)
 
 
 def _ramp(size: int, rate: float, expected: TailEvent, delta: float, steps: int) -> int:
@@ -226,11 +222,11 @@ def _ramp(size: int, rate: float, expected: TailEvent, delta: float, steps: int)
 
     On correct resampling the loss is at most 0.3 % at the default steps, which is a fifth of a standard error.
     """
-    laws = [
+    distributions = [
         ones_distribution(cluster_size=size, ones=k, flip_probability=rate)
         for k in (expected.favoured_ones, expected.other_ones)
     ]
-    tails = _tails(np.array(laws))[expected.direction is Direction.REMOVE]
+    tails = _tails(np.array(distributions))[expected.direction is Direction.REMOVE]
     least, at = expected.expected_epsilon_lower * (1 - 0.003 * math.sqrt(STEPS / steps)), expected.threshold
     for half in range(1, min(at, size - at) + 1):
         p, q = tails[:, at - half : at + half + 1].mean(1)
@@ -252,7 +248,7 @@ def _losses(seen: Reals, delta: float, ramp: int) -> tuple[Reals, Reals]:
     """
     low, high = _tails(np.concatenate([seen.sum(2, keepdims=True), seen], 2))
     p, q = (np.stack([low[:, side], high[:, 1 - side]], 1) for side in (0, 1))
-    p, q = (ndimage.convolve1d(tail, np.ones(ramp) / ramp, mode="nearest") for tail in (p, q))
+    p, q = (scipy.ndimage.convolve1d(tail, np.ones(ramp) / ramp, mode="nearest") for tail in (p, q))
     excess = p - delta * seen[:, 0].sum((1, 2))[:, None, None, None]
     if ((q.sum(0) == 0) & (excess.mean(0) > excess.std(0))).any():
         raise NoInterval("an event that is more likely than delta occurs on one data set only; epsilon can be infinite")

@@ -28,7 +28,9 @@ def measured(name, seed=0, rows=8, size=64, flip=0.1, confidence=0.99):
 
 def test_the_interval_allows_for_flips_that_were_too_rare_to_be_seen(monkeypatch):
     assert measured("Correct").epsilon_measured_low < 0.7932 < measured("Correct").epsilon_measured_high
-    monkeypatch.setattr(planted_faults.Correct, "flips", lambda self, coins: (coins < 0.1) | (coins > 0.995))
+    monkeypatch.setattr(
+        planted_faults.Correct, "flips", lambda self, randomness: (randomness < 0.1) | (randomness > 0.995)
+    )
     true, held = cluster.epsilon(cluster_size=64, flip_probability=0.105, delta=64**-2), []
     for seed in range(40):
         with contextlib.suppress(NoInterval):  # one of the additional flips was seen
