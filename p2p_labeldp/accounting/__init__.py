@@ -4,6 +4,17 @@ The *victim* is the member whose label differs between two neighbouring data set
 other members with true label 1. The *pool* consists of the members that answer label requests. Direction ``add`` is the
 divergence of the reports given the victim's label 0 from those given label 1, and ``remove`` is the reverse.
 
+These arguments mean the same in all modules. A value that is out of range raises ``ConfigurationError``.
+
+- ``size``, ``cluster_size``: s, the number of members
+- ``flip_probability``: f, the probability that a label is flipped, from 0 to (K-1)/K
+- ``num_classes``: K. For K > 2, an upper bound on delta replaces the exact value
+- ``reports``: r, the number of reports of one round; s unless given
+- ``colluders``: t, the number of members that follow the protocol and pass what they see to the learner; below s
+- ``holding_minimum``, ``holding``: h. Peers report only if at least h members got an answer to their label request
+- ``epsilon``, ``delta``: the point at which the other one is evaluated; at least 0, and delta is below 1
+- ``late_members``: False gives the values of version 0.1.0, which can be too small (see ``planning``)
+
 Entry points:
 
 - ``guarantee``: one (epsilon, delta) and the adversary it holds against
@@ -30,5 +41,3 @@ Used by ``planning``:
 ``distributions`` has the distributions of flipped and reported labels. ``bisection`` inverts delta(epsilon), and
 ``ranges`` checks arguments.
 """
-
-from __future__ import annotations

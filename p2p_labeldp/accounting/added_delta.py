@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import math
 
+from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT
 from p2p_labeldp.accounting.probes import cut_off_delta
 from p2p_labeldp.accounting.roster_cases import Case
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
-
-MAX_EXPONENT = 700.0  # keeps e^eps within the range of a double
 
 
 def added_delta(
@@ -27,14 +26,7 @@ def added_delta(
     s/2^64 of uniform, and each of the s flips is within (K-1)/2^64 of its exact distribution. A total variation of x
     adds at most (1 + e^eps) x to delta.
 
-    Args:
-        size: Number of members in the roster, s.
-        holding_minimum: Peers report only if at least this many members got an answer to their label request.
-        flip_probability: Probability f that a label is flipped.
-        epsilon: Epsilon at which delta is evaluated, at least 0.
-        num_classes: Number of classes, K.
-        draws: Number of member selections whose bias is counted; s if None.
-        case: The case to whose delta the result is added.
+    ``draws`` is the number of selections whose bias counts; s if None. The result is added to the delta of ``case``.
     """
     numbers = size * ((size if draws is None else draws) + num_classes - 1)
     bias = numbers * INDEX_BIAS * (1 + math.exp(min(epsilon, MAX_EXPONENT)))

@@ -32,50 +32,26 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
-from p2p_labeldp.accounting.distributions.exact_loss import Loss, loss_at_delta, loss_at_epsilon
-from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip
+from p2p_labeldp.accounting.distributions.exact_loss import Loss, checked_cluster, loss_at_delta, loss_at_epsilon
+from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
 
 
 def profile(
     *, cluster_size: int, flip_probability: float, epsilons: Sequence[float], reports: int | None = None
 ) -> list[Loss]:
-    """Returns delta against the learner at each of ``epsilons``, for the worst pair of neighbouring data sets.
-
-    Args:
-        cluster_size: Number p of members that answer label requests.
-        flip_probability: Probability that a label is flipped, 0 to 1/2.
-        epsilons: Values of eps at which delta is evaluated.
-        reports: Number of reports, r. Default: the cluster size.
-
-    Returns:
-        One ``Loss`` per epsilon, in their order.
-
-    Raises:
-        ConfigurationError: An argument is out of range.
-    """
-    cluster = _cluster(cluster_size, flip_probability, reports)
+    """Returns delta against the learner at each of ``epsilons``, for the worst pair of neighbouring data sets."""
+    cluster = checked_cluster(cluster_size, flip_probability, reports)
     return [loss_at_epsilon(cluster, epsilon) for epsilon in [check_epsilon(epsilon) for epsilon in epsilons]]
 
 
 def loss(*, cluster_size: int, flip_probability: float, delta: float, reports: int | None = None) -> Loss:
     """Returns the smallest epsilon against the learner at ``delta``, and the worst-case labels that attain it.
 
-    The arguments are as in ``profile``. Epsilon can be infinite only at flip probability 0. A flip probability below
-    1e-300 counts as 0.
+    Epsilon can be infinite only at flip probability 0. A flip probability below 1e-300 counts as 0.
     """
-    return loss_at_delta(_cluster(cluster_size, flip_probability, reports), check_delta(delta))
+    return loss_at_delta(checked_cluster(cluster_size, flip_probability, reports), check_delta(delta))
 
 
 def epsilon(*, cluster_size: int, flip_probability: float, delta: float, reports: int | None = None) -> float:
     """Returns the smallest eps with delta(eps) <= ``delta`` against the learner; see ``loss``."""
     return loss(cluster_size=cluster_size, flip_probability=flip_probability, delta=delta, reports=reports).epsilon
-
-
-def _cluster(cluster_size: int, flip_probability: float, reports: int | None) -> Cluster:
-    size = check_count(cluster_size, "cluster_size")
-    return Cluster(
-        pool=size,
-        reports=size if reports is None else check_count(reports, "reports"),
-        flip_probability=check_flip(flip_probability),
-    )

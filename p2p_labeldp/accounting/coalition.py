@@ -38,7 +38,7 @@ import numpy as np
 from p2p_labeldp.accounting import multiclass
 from p2p_labeldp.accounting.bisection import smallest
 from p2p_labeldp.accounting.distributions import exact_loss, reported_ones
-from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, pmf, pmf_by_share
+from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, likely_range, pmf
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool, laws_within
 from p2p_labeldp.accounting.multiclass import Classes
@@ -57,9 +57,6 @@ class Coalition:
     """The learner and ``colluders`` members of one cluster.
 
     Args:
-        cluster_size: Number of members, s.
-        colluders: Number t of members that pass what they see to the learner, 0 to s - 1.
-        flip_probability: Probability f that a label is flipped.
         query_logs: Whether colluders reveal to the learner which members asked them.
         rounds: R, the number of rounds that reuse the same flipped labels.
         num_classes: Number of classes, K. For K > 2, delta is an upper bound, in which a victim that a colluder
@@ -271,30 +268,22 @@ def _divergences(pool: Pool, reports: int, known: int, total: int, epsilon: floa
     The number of reported ones is Bin(reports, (known + m)/total), where m members of ``pool`` have flipped label 1.
     Entry k of the result is for k other members of ``pool`` with true label 1.
     """
-    by_share = pmf_by_share(reports, total, (known, known + pool.size), (0, reports), LOG_SCALE)
-    rows = []
-    for chunk in pool.chunks():
-        others = pool.laws(chunk)
-        distribution = reported_ones.Rows(
-            first=chunk.first,
-            zero=others @ by_share[chunk.low : chunk.high + 1],
-            one=others @ by_share[chunk.low + 1 : chunk.high + 2],
-        )
-        rows.append(reported_ones.deltas(distribution, pool.flip_probability, epsilon))
-    return np.concatenate(rows) * math.exp(-2 * LOG_SCALE)
+    chunks = reported_ones.resampled(pool, reports, known=known, total=total)
+    deltas = [reported_ones.deltas(rows, pool.flip_probability, epsilon) for rows in chunks]
+    return np.concatenate(deltas) * math.exp(-2 * LOG_SCALE)
 
 
 @lru_cache(maxsize=64)
-def _hypergeometric(people: int, drawn: int) -> Floats:
-    """Returns a table of hypergeometric probabilities for a sample of ``drawn`` out of ``people`` members.
+def _hypergeometric(members: int, drawn: int) -> Floats:
+    """Returns a table of hypergeometric probabilities for a sample of ``drawn`` out of ``members`` members.
 
     Entry [k, j] is the probability that j = 0 .. drawn sampled members have label 1, if k members have it in total.
     """
-    table = np.zeros((people + 1, drawn + 1))
-    samples = math.comb(people, drawn)
-    for ones in range(people + 1):
+    table = np.zeros((members + 1, drawn + 1))
+    samples = math.comb(members, drawn)
+    for ones in range(members + 1):
         for j in range(min(ones, drawn) + 1):
-            table[ones, j] = math.comb(ones, j) * math.comb(people - ones, drawn - j) / samples
+            table[ones, j] = math.comb(ones, j) * math.comb(members - ones, drawn - j) / samples
     return table
 
 
@@ -307,8 +296,7 @@ def not_hit(coalition: Coalition) -> tuple[int, int, float]:
     u, exceeded = _most_hit(coalition)
     left = coalition.honest - u
     share = left / coalition.cluster_size  # probability that a draw selects neither a colluder nor a member hit
-    mean = coalition.reports * share
-    reports = min(coalition.reports, math.ceil(mean + half_width(mean * (1 - share), 1e-12)))
+    _, reports = likely_range(coalition.reports, share, 1e-12)
     return left, max(1, reports), exceeded + 1e-12
 
 
@@ -321,9 +309,7 @@ def _most_hit(coalition: Coalition) -> tuple[int, float]:
     cells, marked = coalition.cluster_size - 1, coalition.honest - 1
     if coalition.draws > MANY_DRAWS:
         occupied = -math.expm1(coalition.draws * math.log1p(-1 / cells))
-        mean = marked * occupied
-        most = math.ceil(mean + half_width(mean * (1 - occupied), 1e-12))
-        return min(most, marked, coalition.draws), 1e-12
+        return min(likely_range(marked, occupied, 1e-12)[1], coalition.draws), 1e-12
     beyond = np.append(np.cumsum(occupancy(coalition.draws, cells, marked)[::-1])[::-1], 0.0)  # P(at least u)
     u = max(0, int(np.argmax(beyond <= 1e-12)) - 1)
     return u, float(beyond[u + 1])

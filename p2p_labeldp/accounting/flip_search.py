@@ -26,22 +26,16 @@ WIDE = np.linspace(0.3, 1.0, 12)  # first pools tried for those sizes: 0 is the 
 FIRST_SLOPE = -10.0  # initial guess for the slope of ln delta against ln flip
 STEEPEST, FLATTEST = -60.0, -4.0  # plausible slopes
 LONGEST = 0.7  # largest secant step, in ln flip
-LATE_GUESS = 1.02  # factor by which late members usually raise a flip probability
+_LATE_GUESS = 1.02  # factor by which late members usually raise a flip probability
 BISECT = 12  # secant steps for one pool, after which the search bisects
 
 
 def least_flips(
     size: Ints, holding: Ints, *, delta: Floats, epsilon: float, most: Floats, late_members: bool = True
 ) -> Floats:
-    """Returns, for each roster, the smallest flip probability that meets (``epsilon``, ``delta``).
+    """Returns, for each roster, the smallest flip probability that meets (``epsilon``, ``delta``) against the learner.
 
-    Args:
-        size: Number of members of each roster, ascending.
-        holding: Minimum number of answers in each roster.
-        delta: Largest delta allowed at ``epsilon``.
-        epsilon: Target against the learner alone.
-        most: Upper limits of the search: flip probabilities that are known to meet the target.
-        late_members: See ``planning``.
+    ``size`` ascends. ``most`` limits the search: its flip probabilities are known to meet the target.
     """
     search = _Search(size, holding, delta, epsilon, most, Case.MISSING if late_members else Case.EARLIER)
     indices = np.arange(len(size))
@@ -87,7 +81,7 @@ class _Search:
         if len(chosen):
             chosen = chosen[self._check(chosen)]
             self.fails[chosen], self.holds[chosen] = least[chosen], self._most[chosen]
-            self._guess = np.log(numbers(least) * LATE_GUESS)
+            self._guess = np.log(numbers(least) * _LATE_GUESS)
             self.solve(chosen, wide=False)
 
     def solve(self, chosen: Ints, *, wide: bool) -> None:

@@ -18,9 +18,6 @@ class Guarantee:
         epsilon: Upper bound, at least 0; infinite where there is no privacy.
         delta: Delta at which ``epsilon`` holds, 0 to 1.
         method: Name of the accounting method that gave epsilon.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     view: str

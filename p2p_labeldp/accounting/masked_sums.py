@@ -39,7 +39,6 @@ def epsilon(*, honest: int, shares: int, noise_scale: Fraction, num_classes: int
         honest: Number of honest members in the sum, including the member whose label is protected.
         shares: h, number of shares that make up the whole noise.
         noise_scale: t, scale of the whole noise.
-        num_classes: Number of classes, K.
     """
     check_count(honest, "honest")
     check_count(shares, "shares")

@@ -33,9 +33,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from p2p_labeldp.accounting.distributions.binomial import Floats, half_width, pmf, pmf_by_share, window
+from p2p_labeldp.accounting.distributions.binomial import Floats, half_width, likely_range, pmf, pmf_by_share
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
-from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT
+from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, given_label
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, local_epsilon
@@ -48,14 +48,7 @@ CELL_WORK = 3e9  # multiplications of a whole evaluation, a second or two; beyon
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Classes:
-    """K-ary randomized response in one cluster.
-
-    Args:
-        cluster_size: Number of members, s.
-        num_classes: Number of classes, K.
-        flip_probability: Probability f that a label is flipped, 0 to (K-1)/K.
-        reports: Number of reports, r. Default: the cluster size.
-    """
+    """K-ary randomized response in one cluster."""
 
     cluster_size: int
     num_classes: int
@@ -127,23 +120,22 @@ def clones(others: int, hiding: float, flip: float, mass: float = 1.0) -> Pair:
     Raises:
         ConfigurationError: The distributions would take more than a gigabyte.
     """
-    mean = others * hiding
-    first, last = window(others, mean, mean, mean * (1 - min(1.0, hiding)), TAIL)
-    widest = np.ptp(_likely_range(last, 0.5)) + 2
+    hiding = min(1.0, hiding)
+    first, last = likely_range(others, hiding, TAIL)
+    widest = np.ptp(likely_range(last, 0.5, TAIL)) + 2
     if (last - first + 1) * widest > MAX_OUTCOMES:
         raise ConfigurationError(
             f"{others + 1} given; the shuffle bound needs too much memory at this flip probability;"
             " use smaller clusters",
             field="cluster_size",
         )
-    weights = pmf(others, min(1.0, hiding), first, last) * mass
-    left, right = [], []
+    weights = pmf(others, hiding, first, last) * mass
+    parts = []
     for n, weight in zip(range(first, last + 1), weights, strict=True):
-        ones = pmf(n, 0.5, *_likely_range(n, 0.5)) * weight
-        zero, one = np.append(ones, 0.0), np.append(0.0, ones)
-        left.append((1 - flip) * zero + flip * one)
-        right.append(flip * zero + (1 - flip) * one)
-    return Pair(left=np.concatenate(left), right=np.concatenate(right), omitted=4 * TAIL)
+        ones = pmf(n, 0.5, *likely_range(n, 0.5, TAIL)) * weight
+        parts.append(given_label(np.append(ones, 0.0), np.append(0.0, ones), flip))
+    left, right = np.concatenate(parts, axis=1)
+    return Pair(left=left, right=right, omitted=4 * TAIL)
 
 
 def resampled_bound(classes: Classes) -> Pair:
@@ -154,9 +146,9 @@ def resampled_bound(classes: Classes) -> Pair:
     """
     s, q, flip = classes.cluster_size, classes.other, classes.pair_flip
     r = s if classes.reports is None else classes.reports
-    left, right = [], []
+    parts = []
     hiding = min(1.0, 2 * q)
-    first, last = _likely_range(s - 1, hiding)
+    first, last = likely_range(s - 1, hiding, TAIL)
     if min(last + 1, 2 * half_width(last / 4, TAIL)) * r * (last + 1) / s > MAX_TABLE:
         return shuffled(classes)
     weights = pmf(s - 1, hiding, first, last)
@@ -167,10 +159,9 @@ def resampled_bound(classes: Classes) -> Pair:
         cells = _report_cells(r, (high + 1) / s, max(1, width // 4))
         given_bit = _reported_ones(low, [reports for reports, _ in cells])
         for (_, probability), (zero, one) in zip(cells, given_bit, strict=True):
-            scale = weight * probability * classes.pair_mass
-            left.append(((1 - flip) * zero + flip * one) * scale)
-            right.append((flip * zero + (1 - flip) * one) * scale)
-    return Pair(left=np.concatenate(left), right=np.concatenate(right), omitted=6 * TAIL)
+            parts.append(np.array(given_label(zero, one, flip)) * (weight * probability * classes.pair_mass))
+    left, right = np.concatenate(parts, axis=1)
+    return Pair(left=left, right=right, omitted=6 * TAIL)
 
 
 def three_categories(classes: Classes) -> Pair:
@@ -182,26 +173,21 @@ def three_categories(classes: Classes) -> Pair:
     s, q, flip, mass = classes.cluster_size, classes.other, classes.pair_flip, classes.pair_mass
     r = s if classes.reports is None else classes.reports
     hiding = min(1.0, 2 * q)
-    first, last = _likely_range(s - 1, hiding)
+    first, last = likely_range(s - 1, hiding, TAIL)
     distribution = np.zeros((2, r + 1, r + 1))
     for n, weight in zip(range(first, last + 1), pmf(s - 1, hiding, first, last), strict=True):
         cells = _report_cells(r, (n + 1) / s, 1)
         given_bit = _reported_ones(n, [reports for reports, _ in cells])
         for (reports, probability), (zero, one) in zip(cells, given_bit, strict=True):
-            distribution[0, reports, : reports + 1] += weight * probability * mass * ((1 - flip) * zero + flip * one)
-            distribution[1, reports, : reports + 1] += weight * probability * mass * (flip * zero + (1 - flip) * one)
+            distribution[:, reports, : reports + 1] += (
+                weight * probability * mass * np.array(given_label(zero, one, flip))
+            )
         if mass < 1:  # the victim output a third label, so only the n others output a or b
             for reports, probability in _report_cells(r, n / s, 1):
                 distribution[:, reports, : reports + 1] += (
                     weight * probability * (1 - mass) * _without_victim(n, reports)
                 )
     return Pair(left=distribution[0], right=distribution[1], omitted=6 * TAIL)
-
-
-def _likely_range(trials: int, probability: float) -> tuple[int, int]:
-    """Returns the range of Bin(trials, probability) without its two tails of probability at most ``TAIL``."""
-    mean = trials * probability
-    return window(trials, mean, mean, mean * (1 - probability), TAIL)
 
 
 def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]]:
@@ -211,7 +197,7 @@ def _reported_ones(n: int, reports: list[int]) -> Iterator[tuple[Floats, Floats]
     bits is 1, then P_{N+1}(t) = (1-x) P_N(t) + x P_N(t-1). This update is an order of magnitude cheaper than
     recomputing.
     """
-    first, last = _likely_range(n, 0.5)
+    first, last = likely_range(n, 0.5, TAIL)
     bits = pmf(n, 0.5, first, last)
     share = np.arange(first, last + 2)[:, None] / (n + 1)
     table = np.zeros((share.size, reports[-1] + 1))
@@ -235,7 +221,7 @@ def _without_victim(n: int, reports: int) -> Floats:
 
 def _report_cells(r: int, share: float, width: int) -> list[tuple[int, float]]:
     """Splits Bin(r, share) into intervals of ``width`` values. Returns their (upper end, probability), ascending."""
-    first, last = _likely_range(r, min(1.0, share))
+    first, last = likely_range(r, min(1.0, share), TAIL)
     distribution = pmf(r, min(1.0, share), first, last)
     return [
         (first + min(start + width, distribution.size) - 1, float(distribution[start : start + width].sum()))

@@ -40,19 +40,12 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.accounting.added_delta import added_delta
-from p2p_labeldp.accounting.distributions.binomial import (
-    LOG_ZERO,
-    TABLE,
-    Floats,
-    half_width,
-    log_factorials,
-    log_pmf,
-    pmf,
-)
-from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING
+from p2p_labeldp.accounting.distributions import binomial
+from p2p_labeldp.accounting.distributions.binomial import LOG_ZERO, Floats, half_width, log_factorials, log_pmf, pmf
+from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING, coefficients
+from p2p_labeldp.accounting.distributions.roster_blocks import Ints
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.roster_cases import Case
 
@@ -66,7 +59,7 @@ LARGEST_EXPONENT = 600.0  # keeps exp() within the range of a double
 
 
 @lru_cache(maxsize=1)
-def _grid() -> npt.NDArray[np.int64]:
+def _grid() -> Ints:
     """Returns boundaries for grouping counts: all integers to ``FINE``, then relative steps of 1/``FINE`` to 10^9."""
     points = list(range(FINE + 1))
     while points[-1] < 10**9:
@@ -82,22 +75,23 @@ class _BitSums:
     """
 
     sums: tuple[Floats, Floats]
-    tops: npt.NDArray[np.int64]
-    laws: tuple[Floats, Floats]
+    tops: Ints
+    reported: tuple[Floats, Floats]
     """Shape (len(tops), largest N + 1)."""
 
-    def divergences(self, wrong: float, exp_epsilon: float) -> tuple[Floats, float]:
+    def divergences(self, wrong: float, epsilon: float) -> tuple[Floats, float]:
         """Returns the hockey-stick divergence for each number of reports in ``tops``, and for unlimited reports."""
-        unlimited = float(_divergence(*self.sums, wrong, exp_epsilon))
+        unlimited = float(_divergence(*self.sums, wrong, epsilon))
         if not self.tops.size:
             return np.zeros(0), unlimited
-        return np.minimum(_divergence(*self.laws, wrong, exp_epsilon), unlimited), unlimited
+        return np.minimum(_divergence(*self.reported, wrong, epsilon), unlimited), unlimited
 
 
-def _divergence(zero: Floats, one: Floats, wrong: float, exp_epsilon: float) -> Floats:
+def _divergence(zero: Floats, one: Floats, wrong: float, epsilon: float) -> Floats:
     """Hockey-stick divergence of the mixtures (1 - wrong, wrong) and (wrong, 1 - wrong) of ``zero`` and ``one``."""
-    excess = (1 - wrong - exp_epsilon * wrong) * zero
-    excess -= (exp_epsilon * (1 - wrong) - wrong) * one
+    keep, lose = coefficients(wrong, epsilon)
+    excess = keep * zero
+    excess -= lose * one
     summed: Floats = np.maximum(excess, 0.0, out=excess).sum(axis=-1)
     return summed
 
@@ -119,7 +113,7 @@ def _bit_sums(n: int) -> _BitSums:
     return _BitSums(sums, tops, (zero, one))
 
 
-def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> Floats:
+def _reported(tops: Ints, shares: Floats, weights: Floats) -> Floats:
     """Returns, for each N in ``tops``, the weighted mixture of T ~ Bin(N, share) over ``shares``, which are below 1.
 
     P(T = t) = C(N, t) sum over shares of weight (share/(1-share))^t (1-share)^N: a product of two matrices, one for t
@@ -140,15 +134,7 @@ def _reported(tops: npt.NDArray[np.int64], shares: Floats, weights: Floats) -> F
 
 
 class ClassRoster:
-    """Computes a proven upper bound on the delta of one roster with K classes, in one case.
-
-    Args:
-        size: Number of members, s.
-        holding: Peers report only if at least this many members, h, got an answer to their label request.
-        colluders: Number of members that collude with the learner, below ``size``.
-        num_classes: Number of classes, K.
-        case: How members fail to take part.
-    """
+    """Computes a proven upper bound on the delta of one roster with K classes, in one case."""
 
     def __init__(self, size: int, holding: int, colluders: int, num_classes: int, case: Case = Case.MISSING) -> None:
         self.size, self.holding, self.colluders, self.num_classes = size, holding, colluders, num_classes
@@ -214,14 +200,13 @@ class _PoolBounds:
         self._roster = roster
         classes = Classes(cluster_size=roster.size, num_classes=roster.num_classes, flip_probability=flip_probability)
         self.local = classes.local_delta(epsilon)
-        exp_epsilon = math.exp(min(epsilon, MAX_EXPONENT))
         self.added = added_delta(
             roster.size, roster.holding, flip_probability, epsilon, roster.num_classes, case=roster.case
         )
         self._hiding = min(1.0, 2 * classes.other)
-        self._mass, self._wrong, self._exp_epsilon = classes.pair_mass, classes.pair_flip, exp_epsilon
+        self._mass, self._wrong, self._epsilon = classes.pair_mass, classes.pair_flip, epsilon
         self._divergences: dict[int, tuple[Floats, float]] = {}
-        self._tables: dict[tuple[int, int], tuple[npt.NDArray[np.int64], Floats, Floats]] = {}
+        self._tables: dict[tuple[int, int], tuple[Ints, Floats, Floats]] = {}
 
     def bound(self, first: int, last: int) -> float:
         """Returns a bound on delta that holds if between ``first`` and ``last`` members answer.
@@ -262,7 +247,7 @@ class _PoolBounds:
             if weight > 0:
                 yield least + min(start + width, distribution.size) - 1, weight
 
-    def _fair_bit_cells(self, least: int, most: int) -> tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Floats]:
+    def _fair_bit_cells(self, least: int, most: int) -> tuple[Ints, Ints, Floats]:
         """Groups the number of members that output a fair bit into intervals; returns starts, ends and probabilities.
 
         A fair bit is a uniform choice between the victim's two possible labels. A member outputs one with probability
@@ -281,7 +266,7 @@ class _PoolBounds:
         distribution[: reach - int(starts[0]) + 1] = pmf(least, self._hiding, int(starts[0]), reach)
         return starts, ends, np.add.reduceat(distribution, starts - starts[0])
 
-    def _means(self, low: npt.NDArray[np.int64], shares: Floats, reports: list[tuple[int, float]]) -> Floats:
+    def _means(self, low: Ints, shares: Floats, reports: list[tuple[int, float]]) -> Floats:
         """Returns the expected hockey-stick divergence if n members output a fair bit, for each n in ``low``.
 
         Of r reports, Bin(r, share) come from these members or the victim. The expectation over this number is summed
@@ -297,7 +282,7 @@ class _PoolBounds:
             means[:exact] = (within * values).sum(axis=1) + above * unlimited[:exact]
         return means
 
-    def _table(self, low: npt.NDArray[np.int64]) -> tuple[npt.NDArray[np.int64], Floats, Floats]:
+    def _table(self, low: Ints) -> tuple[Ints, Floats, Floats]:
         """Returns tables of the hockey-stick divergence, with a row for each number n of fair bits in ``low``.
 
         The arrays are: numbers of reports, the divergences at these numbers, and the divergence for unlimited reports.
@@ -307,7 +292,7 @@ class _PoolBounds:
         if key not in self._tables:
             for n in low.tolist():
                 if n not in self._divergences:
-                    self._divergences[n] = _bit_sums(n).divergences(self._wrong, self._exp_epsilon)
+                    self._divergences[n] = _bit_sums(n).divergences(self._wrong, self._epsilon)
             rows = [(_bit_sums(n).tops, self._divergences[n][0]) for n in low[low <= LARGEST_N].tolist()]
             tops = np.empty((len(rows), max((row.size for row, _ in rows), default=0)), dtype=np.int64)
             values = np.empty(tops.shape)
@@ -319,7 +304,7 @@ class _PoolBounds:
         return self._tables[key]
 
 
-def _cumulated(reports: list[tuple[int, float]], shares: Floats, tops: npt.NDArray[np.int64]) -> tuple[Floats, float]:
+def _cumulated(reports: list[tuple[int, float]], shares: Floats, tops: Ints) -> tuple[Floats, float]:
     """Returns P(N <= top) for each of ``tops``, and the total weight.
 
     N is a mixture of Bin(r, share) over the (r, weight) pairs in ``reports``.
@@ -340,14 +325,14 @@ def _cumulated(reports: list[tuple[int, float]], shares: Floats, tops: npt.NDArr
     return summed, total
 
 
-def _mixture(r: npt.NDArray[np.int64], weights: Floats, shares: Floats, counts: npt.NDArray[np.int64]) -> Floats:
+def _mixture(r: Ints, weights: Floats, shares: Floats, counts: Ints) -> Floats:
     """Returns the sum over r of weight P(Bin(r, share) = count), shape (shares, counts); ``r`` ascends.
 
     P(Bin(r, x) = N) is P(Bin(R, x) = N) times C(r, N)/C(R, N) times (1-x)^(r-R), where R is the largest r. So one
     distribution for each share and a product of two matrices are enough.
     """
     most = int(r[-1])
-    if most <= TABLE:
+    if most <= binomial.TABLE:
         logs = log_factorials(most)
         distribution = np.multiply.outer(np.log(shares), counts.astype(np.float64))
         distribution += np.multiply.outer(np.log1p(-shares), (most - counts).astype(np.float64))

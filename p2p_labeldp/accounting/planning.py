@@ -39,12 +39,12 @@ import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from functools import lru_cache
+from functools import lru_cache, partial
 
 import numpy as np
 
 from p2p_labeldp.accounting import flip_search, pool_search
-from p2p_labeldp.accounting.bisection import smallest
+from p2p_labeldp.accounting.bisection import doubled, smallest, smallest_integer
 from p2p_labeldp.accounting.five_digits import number, step_of
 from p2p_labeldp.accounting.multiclass_rosters import ClassRoster
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip, check_target
@@ -55,6 +55,10 @@ from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_fl
 
 MARGIN = 1e-9  # share of delta left unused, so that a peer whose libm differs in the last digit accepts the plan
 KEPT_PLANS = 10_000  # size of the cache in each process; a plan takes a few hundred bytes
+
+_Key = tuple[int, int, float, int, bool]
+"""Size, holding minimum, target epsilon, number of classes and ``late_members``: all that a plan depends on."""
+_plans: dict[_Key, float] = {}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,16 +132,7 @@ def roster_profile(
 
     The result exceeds the exact delta by at most a relative 1e-9 for up to 1000 members, and by at most 1% for up to
     20,000. Larger rosters, and those with more than two classes, get a looser bound. A call takes about 20 ms for 100
-    members and 13 s for 1000; ``roster_fits`` is faster.
-
-    Args:
-        size: Number of members in the roster, s.
-        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
-        flip_probability: Probability f that a label is flipped.
-        epsilon: Epsilon at which delta is evaluated, at least 0.
-        colluders: Number of members that work with the learner and follow the protocol.
-        num_classes: Number of classes, K.
-        late_members: False gives the value of version 0.1.0, which can be too small.
+    members and 13 s for 1000; ``roster_fits`` is faster. ``roster_epsilon`` explains the arguments.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
     return max(case.delta(f, point) for case in _by_case(size, holding_minimum, colluders, num_classes, late_members))
@@ -156,7 +151,7 @@ def roster_fits(
 ) -> bool:
     """Returns whether a roster meets (``epsilon``, ``delta``) against the learner and ``colluders`` members.
 
-    Takes about 10 ms for two classes, and .1 s above 20,000 members; the arguments are those of ``roster_profile``.
+    Takes about 10 ms for two classes, and .1 s above 20,000 members. ``roster_epsilon`` explains the arguments.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
     by_case = _by_case(size, holding_minimum, colluders, num_classes, late_members)
@@ -171,37 +166,27 @@ def rosters_fit(
     *,
     late_members: bool = True,
 ) -> list[bool]:
-    """Returns whether each roster meets ``epsilon`` at its delta. Two-class rosters are checked in one fast batch.
+    """Returns whether each roster meets ``epsilon`` at its delta. All need the same number of classes.
 
-    Args:
-        plans: The rosters, all with the same number of classes.
-        epsilon: Epsilon at which delta is evaluated, at least 0.
-        deltas: Largest allowed delta of each roster.
-        colluders: Number of members that collude with the learner, below the size of each roster.
-        late_members: False gives the value of version 0.1.0, which can be too small.
+    Two-class rosters are checked in one fast batch.
     """
-    if plans and plans[0].num_classes == 2:
-        fits = np.ones(len(plans), dtype=bool)
-        needed = [cases(plan.size, plan.holding_minimum, late_members=late_members) for plan in plans]
-        for case in Case:
-            chosen = [i for i in range(len(plans)) if fits[i] and case in needed[i]]
-            rosters = [TwoClassRoster(plans[i].size, plans[i].holding_minimum, colluders, case) for i in chosen]
-            flips = [plans[i].flip_probability for i in chosen]
-            fits[chosen] = fit_together(rosters, flips, epsilon, [deltas[i] for i in chosen])
-        return [bool(holds) for holds in fits]
-    return [
-        roster_fits(
-            plan.size,
-            plan.holding_minimum,
-            plan.flip_probability,
-            epsilon,
-            delta,
-            colluders,
-            num_classes=plan.num_classes,
-            late_members=late_members,
-        )
-        for plan, delta in zip(plans, deltas, strict=True)
+    rosters = [(plan.size, plan.holding_minimum, plan.flip_probability) for plan in plans]
+    pending = [  # the search has already checked its own results
+        i for i, plan in enumerate(plans) if colluders or not _is_planned(plan, epsilon, deltas[i], late_members)
     ]
+    fits = np.ones(len(plans), dtype=bool)
+    if plans and plans[0].num_classes == 2:
+        for case in Case:
+            chosen = [i for i in pending if fits[i] and case in cases(*rosters[i][:2], late_members=late_members)]
+            batch = [TwoClassRoster(*rosters[i][:2], colluders, case) for i in chosen]
+            flips = [plans[i].flip_probability for i in chosen]
+            fits[chosen] = fit_together(batch, flips, epsilon, [deltas[i] for i in chosen])
+    else:
+        for i in pending:
+            fits[i] = roster_fits(
+                *rosters[i], epsilon, deltas[i], colluders, num_classes=plans[i].num_classes, late_members=late_members
+            )
+    return [bool(holds) for holds in fits]
 
 
 def roster_epsilon(
@@ -240,16 +225,12 @@ def roster_epsilon(
 
 def _least_epsilon(roster: TwoClassRoster | ClassRoster, f: float, target: float, num_classes: int) -> float:
     """Returns the smallest eps at which one case of a roster meets the delta ``target``. It must miss it at eps = 0."""
-    if isinstance(roster, ClassRoster) and local_epsilon(f, num_classes) < math.inf:
+    local = local_epsilon(f, num_classes)
+    if isinstance(roster, ClassRoster) and local < math.inf:
         return pool_search.least_epsilon(roster, f, target)
-    low, high = 0.0, local_epsilon(f, num_classes)
-    if high == math.inf:  # f = 0: either some eps fits, or none
-        high = 1.0
-        while not roster.fits(f, high, target):
-            if high > 1024:
-                return math.inf
-            low, high = high, 2 * high
-    return smallest(lambda eps: roster.fits(f, eps, target), low, high, precision=1e-6)
+    holds = partial(roster.fits, f, delta=target)
+    low, high = (0.0, local) if local < math.inf else doubled(holds, most=2048)  # without flips, it can be infinite
+    return smallest(holds, low, high, precision=1e-6)
 
 
 def plan_roster(
@@ -279,45 +260,29 @@ def plan_rosters(
     num_classes: int = 2,
     late_members: bool = True,
 ) -> list[RosterPlan]:
-    """Returns a plan for each size: the smallest flip, to five significant digits, that meets (target_epsilon, 1/s^2).
+    """Returns the plan of ``plan_roster`` for each size. Sizes can be in any order, and can repeat.
 
-    Each plan is the same as from ``plan_roster``, but planning many sizes together is much faster: 166 sizes of 21 to
-    711 members take about 1.5 seconds. Plans are cached.
-
-    Args:
-        sizes: Number of members, s, of each roster, in any order; sizes may repeat.
-        target_epsilon: Largest allowed epsilon against the learner alone, above 0.
-        tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
-        num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
-        late_members: False gives the value of version 0.1.0, which can be too small.
-
-    Raises:
-        ConfigurationError: The target is not positive and finite, or ``tolerated_loss`` is outside [0, 1).
-        ClusterTooSmall: A cluster has only one member.
+    Planning many sizes together is much faster: 166 sizes of 21 to 711 members take about 1.5 s. Plans are cached.
     """
     target, classes = check_target(target_epsilon), check_classes(num_classes)
     keys = {size: (size, holding_minimum(size, tolerated_loss), target, classes, late_members) for size in sizes}
-    for size in keys:
-        roster_delta(size)  # refuses a cluster of one
+    deltas = {size: roster_delta(size) for size in keys}
     flips = {key: flip for key in keys.values() if (flip := _plans.get(key)) is not None}
     missing = sorted(key for key in keys.values() if key not in flips)
-    if missing:
-        batch = [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]
-        if batch:
-            flips.update(zip(batch, _flips_of_two_classes(batch, target, late_members), strict=True))
-        for key in missing:
-            if key not in flips:
-                size, holding = key[:2]
-                flips[key] = least_roster_flip(
-                    size, holding, target, roster_delta(size), num_classes=classes, late_members=late_members
-                )
-        if len(_plans) + len(missing) > KEPT_PLANS:
-            _plans.clear()
-        _plans.update(flips)
+    if batch := [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]:
+        flips.update(zip(batch, _flips_of_two_classes(batch, target, late_members), strict=True))
+    for size, key in keys.items():
+        if key not in flips:
+            flips[key] = least_roster_flip(
+                size, key[1], target, deltas[size], num_classes=classes, late_members=late_members
+            )
+    if len(_plans) + len(missing) > KEPT_PLANS:
+        _plans.clear()
+    _plans.update(flips)
     return [
         RosterPlan(
             size=size,
-            delta=roster_delta(size),
+            delta=deltas[size],
             holding_minimum=keys[size][1],
             flip_probability=flips[keys[size]],
             num_classes=classes,
@@ -326,14 +291,15 @@ def plan_rosters(
     ]
 
 
-_Key = tuple[int, int, float, int, bool]
-"""Size, holding minimum, target epsilon, number of classes and ``late_members``: all that a plan depends on."""
-_plans: dict[_Key, float] = {}
-
-
 def remember(plan: RosterPlan, target_epsilon: float) -> None:
     """Makes ``plan_rosters`` return this plan, which another process has computed for ``target_epsilon``."""
     _plans[plan.size, plan.holding_minimum, target_epsilon, plan.num_classes, True] = plan.flip_probability
+
+
+def _is_planned(plan: RosterPlan, epsilon: float, delta: float, late_members: bool) -> bool:
+    """Returns whether ``plan_rosters`` has found this plan for (``epsilon``, ``delta``)."""
+    flip = _plans.get((plan.size, plan.holding_minimum, epsilon, plan.num_classes, late_members))
+    return flip == plan.flip_probability and delta == roster_delta(plan.size)
 
 
 def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float, late_members: bool) -> list[float]:
@@ -358,14 +324,7 @@ def least_roster_flip(
 ) -> float:
     """Returns the smallest flip probability, to five significant digits, at which a roster meets (epsilon, delta).
 
-    Args:
-        size: Number of members in the roster, s.
-        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
-        epsilon: Target epsilon, above 0.
-        delta: Target delta, above 0. The share ``MARGIN`` of it is left unused, to allow for rounding errors.
-        colluders: Number of members that follow the protocol and pass what they see to the learner.
-        num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
-        late_members: False gives the value of version 0.1.0, which can be too small.
+    Both must be above 0. The share ``MARGIN`` of delta is left unused, to allow for rounding errors.
     """
     first, *others = _by_case(size, holding_minimum, colluders, num_classes, late_members)
     allowed = delta * (1 - MARGIN)
@@ -385,14 +344,8 @@ def least_flip(holds: Callable[[float], bool], num_classes: int = 2) -> float:
     The search bisects, so ``holds`` must be monotone. It is not called for (K-1)/K, where a flip reveals nothing.
     """
     most = largest_flip(num_classes)
-    low, high = step_of(1e-12) - 1, step_of(most)
-    while high - low > 1:
-        middle = (low + high) // 2
-        if holds(number(middle)):
-            high = middle
-        else:
-            low = middle
-    return min(most, number(high))
+    step = smallest_integer(lambda step: holds(number(step)), step_of(1e-12) - 1, step_of(most))
+    return min(most, number(step))
 
 
 def next_flip(flip_probability: float, num_classes: int = 2) -> float:

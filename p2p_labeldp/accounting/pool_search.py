@@ -46,10 +46,7 @@ def least_flip(roster: ClassRoster, epsilon: float, delta: float) -> float:
 def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) -> float:
     """Returns the smallest epsilon, to ``PRECISION``, at which ``roster`` meets ``delta``; at most the local epsilon.
 
-    Args:
-        roster: A roster that does not meet ``delta`` at epsilon 0.
-        flip_probability: Probability that a label is flipped, above 0.
-        delta: Delta of the guarantee, at least 0.
+    The roster must miss ``delta`` at epsilon 0, and the flip probability must be above 0.
     """
     local = local_epsilon(flip_probability, roster.num_classes)
 

@@ -58,6 +58,7 @@ from functools import lru_cache
 import numpy as np
 import numpy.typing as npt
 
+from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.roster_cases import Case
 
 FEW, MORE = 5, 7  # probes of a peer in a cluster of at most LARGE members, and in a larger one
@@ -67,16 +68,11 @@ RESERVE = 0.02  # share of 1/s^2; in all computed cases with X > 0, at least .04
 MAX_LOSS_FOR_RESERVE = 0.25
 CELLS = 1024  # numbers of reachable members that are tried; in larger clusters each bounds a range of numbers
 
-Floats = npt.NDArray[np.float64]
-
 
 def number_of_probes(size: int, holding_minimum: int) -> int:
     """Returns how many other members a peer probes: 5, or 7 in clusters above 190 members, but at most ``size`` - 1.
 
-    Args:
-        size: Number of members in the roster, s.
-        holding_minimum: Number of members that must get an answer. If it lets more than a twentieth of the members be
-            missing, a peer sends more probes.
+    If ``holding_minimum`` lets more than a twentieth of the members be missing, a peer sends more probes.
     """
     further = math.ceil(((size - holding_minimum) / size - USUAL_LOSS) / USUAL_LOSS - 1e-9)
     return min(size - 1, (FEW if size <= LARGE else MORE) + max(0, further))
@@ -181,16 +177,7 @@ def cut_off_delta(
     *,
     case: Case = Case.MISSING,
 ) -> float:
-    """Returns the delta to add to a roster's delta at ``epsilon``, because a learner can cut peers off; see the module.
-
-    Args:
-        size: Number of members in the roster, s.
-        holding_minimum: Peers report only if at least this many members, h, got an answer to their label request.
-        flip_probability: Probability f that a label is flipped.
-        epsilon: Epsilon at which delta is evaluated, at least 0.
-        num_classes: Number of classes, K.
-        case: The case to whose delta the result is added.
-    """
+    """Returns what a learner that cuts peers off adds to the delta of ``case``; see the module."""
     missing = size - holding_minimum
     if missing <= 0:
         return 0.0

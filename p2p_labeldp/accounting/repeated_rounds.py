@@ -23,20 +23,16 @@ import numpy as np
 
 from p2p_labeldp.accounting.distributions import branch_and_bound
 from p2p_labeldp.accounting.distributions.binomial import Floats
-from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
-from p2p_labeldp.accounting.distributions.exact_loss import loss_at_delta
+from p2p_labeldp.accounting.distributions.exact_loss import checked_cluster, loss_at_delta
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
-from p2p_labeldp.accounting.distributions.lower_tail import TAIL, Mixture, mixture_pair
+from p2p_labeldp.accounting.distributions.lower_tail import TAIL, mixture_pair
 from p2p_labeldp.accounting.ledger import privacy_profile
-from p2p_labeldp.accounting.ledger.sum_of_releases import CONVOLUTION_ERROR
-from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip
+from p2p_labeldp.accounting.ranges import check_count, check_delta
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 if TYPE_CHECKING:
-    from dp_accounting.pld.privacy_loss_distribution import (
-        PrivacyLossDistribution,
-    )
+    from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
 INTERVAL = 1e-4  # step of the loss grid for eps of order 1; proportionally finer for smaller losses
 MAX_LOSS = 3000.0  # total over all rounds; the loss grid then takes a gigabyte
@@ -51,23 +47,14 @@ def fresh_rounds_epsilon(
     delta: float,
     reports: int | None = None,
 ) -> float:
-    """Returns the smallest eps at ``delta`` for R rounds with fresh flips and draws, for the worst labels, rounded up.
+    """Returns the smallest eps of R ``rounds`` with fresh flips and draws, for the worst labels, rounded up.
 
-    Args:
-        cluster_size: Number of members, s.
-        flip_probability: Probability that a label is flipped, the same in every round.
-        rounds: Number of rounds, R.
-        delta: Delta of all rounds together.
-        reports: Number of reports in each round. Default: the cluster size.
+    ``delta`` is for all rounds together.
 
     Raises:
-        ConfigurationError: An argument is out of range, or so many rounds that their losses would not fit in memory.
+        ConfigurationError: The losses of so many rounds would not fit in memory.
     """
-    cluster = Cluster(
-        pool=check_count(cluster_size, "cluster_size"),
-        reports=check_count(cluster_size if reports is None else reports, "reports"),
-        flip_probability=check_flip(flip_probability),
-    )
+    cluster = checked_cluster(cluster_size, flip_probability, reports)
     count, target = check_count(rounds, "rounds"), check_delta(delta)
     single = loss_at_delta(cluster, target).epsilon
     if count == 1 or single == math.inf:
@@ -84,7 +71,7 @@ def fresh_rounds_epsilon(
         )
     if count >= MANY_ROUNDS or not privacy_profile.is_affordable(cluster):
         one_round = privacy_profile.losses(privacy_profile.of_cluster(cluster))
-        remaining = target - count * CONVOLUTION_ERROR
+        remaining = target - count * privacy_profile.CONVOLUTION_ERROR
         if remaining <= 0:
             return basic
         return min(basic, float(one_round.self_compose(count).get_epsilon_for_delta(remaining)))
@@ -107,29 +94,18 @@ def loss_distribution(
     """Returns the privacy loss distribution of one round with given true labels, for composition in dp-accounting.
 
     Args:
-        cluster_size: Number of members, s.
-        flip_probability: Probability f that a label is flipped.
         ones: k, the number of ones among the labels of the s - 1 other members.
-        reports: Number of reports, r. Default: the cluster size.
         interval: Spacing of the grid to which privacy losses are rounded up.
 
     Raises:
         UnsupportedComposition: ``ones`` is not between 0 and s - 1.
     """
-    size = check_count(cluster_size, "cluster_size")
-    if not 0 <= ones < size:
+    cluster = checked_cluster(cluster_size, flip_probability, reports)
+    if not 0 <= ones < cluster.pool:
         raise UnsupportedComposition(
-            f"ones={ones} given; the number of other members with label 1 must be 0 to {size - 1}"
+            f"ones={ones} given; the number of other members with label 1 must be 0 to {cluster.pool - 1}"
         )
-    pair = mixture_pair(
-        Mixture(
-            ones=ones,
-            zeros=size - 1 - ones,
-            uniform=0,
-            reports=check_count(size if reports is None else reports, "reports"),
-            flip_probability=check_flip(flip_probability),
-        )
-    )
+    pair = mixture_pair(cluster.block(ones, ones, 0.0)[0])
     from dp_accounting.pld import privacy_loss_distribution as pld
 
     return pld.from_two_probability_mass_functions(
@@ -156,10 +132,7 @@ def _losses(pair: Pair, interval: float) -> Any:
     """Returns dp-accounting's distribution of ln(left/right) under ``left``, losses rounded up."""
     from dp_accounting.pld import pld_pmf
 
-    support = pair.left > 0
-    left, right = pair.left[support], pair.right[support]
-    with np.errstate(divide="ignore"):
-        losses = np.log(left) - np.log(right)
+    left, _, losses = pair.losses()
     infinite = ~np.isfinite(losses)
     steps = np.ceil(losses[~infinite] / interval).astype(np.int64)
     masses: dict[int, float] = {}

@@ -11,9 +11,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from dataclasses import replace
 
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
-from p2p_labeldp.accounting.distributions.exact_loss import Loss, loss_at_delta, loss_at_epsilon
+from p2p_labeldp.accounting.distributions.exact_loss import Loss, checked_cluster, loss_at_delta, loss_at_epsilon
 from p2p_labeldp.accounting.multiclass import clones
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_epsilon, check_flip
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
@@ -64,8 +65,4 @@ def clones_closed_form(*, cluster_size: int, flip_probability: float, delta: flo
 
 
 def _cluster(cluster_size: int, flip_probability: float) -> Cluster:
-    return Cluster(
-        pool=check_count(cluster_size, "cluster_size"),
-        reports=None,
-        flip_probability=check_flip(flip_probability),
-    )
+    return replace(checked_cluster(cluster_size, flip_probability, None), reports=None)

@@ -8,7 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from p2p_labeldp.accounting import cluster, coalition, planning
+from p2p_labeldp.accounting.bisection import smallest_integer
 from p2p_labeldp.accounting.coalition import Coalition
+from p2p_labeldp.accounting.distributions import fair_bits
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms.randomized_response import check_classes, local_epsilon
@@ -51,25 +53,22 @@ def plan(
     """Returns the plan with the smallest flip probability that meets every target.
 
     Args:
-        cluster_size: Number of members, s.
         target_epsilon: Largest allowed epsilon against the learner alone.
         delta: Delta for ``target_epsilon`` and ``coalition_target``. Default: 1/s^2.
         local_target: Optional target against the learner with all other members.
-        colluders: Number of members that follow the protocol but pass what they see to the learner.
         coalition_target: Largest allowed epsilon against the learner and the colluders, if there are any. Default:
             ``target_epsilon``.
         tolerated_loss: Share of members that may fail to answer; None assumes that all answer.
-        num_classes: Number of classes. With more than two, the upper bound of ``multiclass_rosters`` is used.
 
     Raises:
-        ConfigurationError: A target or a share is out of range.
         ClusterTooSmall: The cluster has only one member, and no delta is given.
     """
     size = check_count(cluster_size, "cluster_size")
     target = check_target(target_epsilon)
     target_delta = planning.roster_delta(size) if delta is None else check_delta(delta)
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
-    planner = _Planner(size, check_classes(num_classes), holding, target_delta)
+    classes = check_classes(num_classes)
+    planner = _Planner(size, classes, size if holding is None and classes > 2 else holding, target_delta)
     if tolerated_loss is not None and target_delta == 1 / size**2:  # a round's faster search can end a little higher
         flips = {LEARNER: planning.plan_roster(size, target, tolerated_loss, num_classes=num_classes).flip_probability}
     else:
@@ -99,12 +98,13 @@ class _Planner:
     size: int
     num_classes: int
     holding: int | None
+    """Holding minimum of the roster; None for the exact calculation of two classes in which all members answer."""
     delta: float
 
     def flip_for(self, colluders: int, target: float) -> float:
-        if self._as_roster:
+        if self.holding is not None:
             flip = planning.least_roster_flip(
-                self.size, self._holding_minimum, target, self.delta, colluders, num_classes=self.num_classes
+                self.size, self.holding, target, self.delta, colluders, num_classes=self.num_classes
             )
         else:
             allowed = self.delta * (1 - planning.MARGIN)  # the search compares delta, which is faster than epsilon
@@ -114,19 +114,11 @@ class _Planner:
         return flip
 
     def epsilon(self, colluders: int, flip: float) -> float:
-        if self._as_roster:
-            return planning.roster_epsilon(
-                self.size, self._holding_minimum, flip, self.delta, colluders, num_classes=self.num_classes
-            )
-        return coalition.epsilon(self._coalition(colluders, flip), self.delta)
-
-    @property
-    def _as_roster(self) -> bool:
-        return self.holding is not None or self.num_classes > 2
-
-    @property
-    def _holding_minimum(self) -> int:
-        return self.size if self.holding is None else self.holding
+        if self.holding is None:
+            return coalition.epsilon(self._coalition(colluders, flip), self.delta)
+        return planning.roster_epsilon(
+            self.size, self.holding, flip, self.delta, colluders, num_classes=self.num_classes
+        )
 
     def _coalition(self, colluders: int, flip: float) -> Coalition:
         return Coalition(cluster_size=self.size, colluders=colluders, flip_probability=flip)
@@ -139,7 +131,6 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
     avoid such sizes, the search halves the size from ``most`` until it misses the target, and then bisects.
 
     Args:
-        flip_probability: Probability f that a label is flipped.
         target_epsilon: Largest allowed epsilon against the learner alone.
         delta: Delta of the guarantee. Default: 1/size^2 for each size that is tried.
         most: The largest size considered.
@@ -154,6 +145,8 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
         if size == 1 and fixed is None:  # 1/s^2 = 1 says nothing
             return False
         target_delta = planning.roster_delta(size) if fixed is None else fixed
+        if fair_bits.epsilon(size, f, target_delta) <= target:  # a bound that saves seconds in large clusters
+            return True
         return cluster.epsilon(cluster_size=size, flip_probability=f, delta=target_delta) <= target
 
     high = check_count(most, "most")
@@ -166,7 +159,4 @@ def least_size(*, flip_probability: float, target_epsilon: float, delta: float |
     low = high // 2
     while low >= 1 and holds(low):
         low, high = low // 2, low
-    while high - low > 1:
-        middle = (low + high) // 2
-        low, high = (low, middle) if holds(middle) else (middle, high)
-    return high
+    return smallest_integer(holds, low, high)

@@ -39,14 +39,7 @@ LEAST_DELTA = 1e-300
 
 
 class TwoClassRoster:
-    """Computes the delta of one roster with two classes, in one case.
-
-    Args:
-        size: Number of members, s.
-        holding: Peers report only if at least this many members, h, got an answer to their label request.
-        colluders: Number of members that collude with the learner, below ``size``.
-        case: How members fail to take part.
-    """
+    """Computes the delta of one roster with two classes, in one case."""
 
     def __init__(self, size: int, holding: int, colluders: int, case: Case = Case.MISSING) -> None:
         self.size, self.holding, self.colluders, self.case = size, holding, colluders, case

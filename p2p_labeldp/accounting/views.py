@@ -49,20 +49,15 @@ def views(
     """Returns the guarantees against ``learner``, each ``learner+t``, ``learner+all`` and ``mates``, in this order.
 
     Args:
-        cluster_size: Number of members, s.
-        flip_probability: Probability f that a label is flipped.
         delta: Delta against the learner and against each coalition. Default: 1/s^2 for the learner. A coalition's
             default is larger by (1-f) times the probability that a colluder selects the victim.
         colluders: Numbers t of colluding members, one for each ``learner+t``. Values of 0, or of s and more, are
             skipped.
         exchange: ``resample``, or ``permute`` (a trusted shuffler).
-        num_classes: Number of classes, K.
-        reports: Number of reports in each round. Default: s.
         rounds: Number of rounds, R.
         fresh: Whether each round draws new flips.
 
     Raises:
-        ConfigurationError: An argument is out of range.
         ClusterTooSmall: The cluster has only one member, and no delta is given.
         UnsupportedComposition: No accountant covers this combination of arguments.
     """
@@ -74,13 +69,9 @@ def views(
     learner_delta = roster_delta(size) if delta is None else check_delta(delta)
     local = local_epsilon(f, num_classes) * (count if fresh else 1)
     release = _Release(size, f, exchange, num_classes, reports, count, fresh and count > 1)
-    guarantees = [release.learner(learner_delta)]
-    for coalition_size in sorted(set(colluders)):
-        if 0 < check_count(coalition_size, "colluders", least=0) < size:
-            guarantees.append(release.coalition(coalition_size, learner_delta if delta is not None else None))
-    guarantees.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
-    guarantees.append(Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD))
-    return guarantees
+    alone = release.learner(learner_delta)
+    coalitions = [release.coalition(t, None if delta is None else learner_delta) for t in _coalitions(colluders, size)]
+    return all_views(alone, coalitions, local)
 
 
 def roster_views(
@@ -92,7 +83,6 @@ def roster_views(
         plan: The parameters that the learner signed.
         target_epsilon: Returned as the epsilon against the learner if the roster meets it, which saves a search.
         colluders: Numbers of colluding members. Each gets a guarantee at the default delta of ``views``.
-        late_members: False gives the values of version 0.1.0, which can be too small.
     """
     size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
     least_epsilon = partial(roster_epsilon, size, holding, f, num_classes=classes, late_members=late_members)
@@ -102,18 +92,25 @@ def roster_views(
         alone = target_epsilon
     else:
         alone = least_epsilon(plan.delta)
-    guarantees = [Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))]
-    for coalition_size in sorted(set(colluders)):
-        if 0 < check_count(coalition_size, "colluders", least=0) < size:
-            hit = 1 - (1 - 1 / size) ** coalition_size
-            delta = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
-            epsilon = least_epsilon(delta, coalition_size)
-            method = "bound: coalition in the roster"
-            guarantees.append(Guarantee(view=f"learner+{coalition_size}", epsilon=epsilon, delta=delta, method=method))
-    local = local_epsilon(f, classes)
-    guarantees.append(Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD))
-    guarantees.append(Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD))
-    return guarantees
+    coalitions = []
+    for t in _coalitions(colluders, size):
+        hit = 1 - (1 - 1 / size) ** t
+        delta = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
+        method = "bound: coalition in the roster"
+        coalitions.append(Guarantee(view=f"learner+{t}", epsilon=least_epsilon(delta, t), delta=delta, method=method))
+    learner = Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))
+    return all_views(learner, coalitions, local_epsilon(f, classes))
+
+
+def all_views(learner: Guarantee, coalitions: Sequence[Guarantee], local: float) -> list[Guarantee]:
+    """Appends the guarantees against ``learner+all``, which has the ``local`` epsilon, and against ``mates``."""
+    everyone = Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD)
+    members = Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD)
+    return [learner, *coalitions, everyone, members]
+
+
+def _coalitions(colluders: Sequence[int], size: int) -> list[int]:
+    return [t for t in sorted(set(colluders)) if 0 < check_count(t, "colluders", least=0) < size]
 
 
 def roster_method(plan: RosterPlan) -> str:

@@ -1,7 +1,8 @@
 """Reference values from the definitions: enumerates every flip and selection of a small cluster, in fractions."""
 
-from collections import defaultdict
-from collections.abc import Iterable
+import math
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable
 from fractions import Fraction
 from itertools import combinations_with_replacement, product
 
@@ -10,7 +11,10 @@ Law = dict[object, Fraction]
 
 def divergence(left: Law, right: Law, exp_epsilon: Fraction) -> Fraction:
     """Hockey-stick: sum over outcomes of [left - e^eps right]_+."""
-    return sum((max(Fraction(0), p - exp_epsilon * right.get(o, Fraction(0))) for o, p in left.items()), Fraction(0))
+    scale = math.lcm(*{p.denominator for law in (left, right) for p in law.values()})  # whole numbers are faster
+    first, second = ({o: p.numerator * (scale // p.denominator) for o, p in law.items()} for law in (left, right))
+    above, below = exp_epsilon.as_integer_ratio()
+    return Fraction(sum(max(0, below * p - above * second.get(o, 0)) for o, p in first.items()), below * scale)
 
 
 def flips(labels: Iterable[int], flip: Fraction) -> Iterable[tuple[tuple[int, ...], Fraction]]:
@@ -18,19 +22,31 @@ def flips(labels: Iterable[int], flip: Fraction) -> Iterable[tuple[tuple[int, ..
     labels = tuple(labels)
     for flipped in product((0, 1), repeat=len(labels)):
         probability = Fraction(1)
-        for true, told in zip(labels, flipped, strict=True):
-            probability *= flip if true != told else 1 - flip
+        for true, output in zip(labels, flipped, strict=True):
+            probability *= flip if true != output else 1 - flip
         yield flipped, probability
+
+
+def _enumerated(
+    weighted_flips: Iterable[tuple[tuple[int, ...], Fraction]], size: int, peers: int, view: Callable
+) -> Law:
+    """Returns the distribution of ``view(flipped, draws)`` if each of ``peers`` draws one of ``size`` members."""
+    weighted = list(weighted_flips)
+    denominator = math.lcm(*(probability.denominator for _, probability in weighted))
+    counts: Counter = Counter()  # whole numbers add up much faster than fractions
+    for flipped, probability in weighted:
+        weight = int(probability * denominator)
+        for draws in product(range(size), repeat=peers):
+            counts[view(flipped, draws)] += weight
+    return {seen: Fraction(count, denominator * size**peers) for seen, count in counts.items()}
 
 
 def reports_by_reporter(labels: Iterable[int], flip: Fraction, reports: int) -> Law:
     """Returns the distribution of the learner's view, which is the report of each member."""
     labels = tuple(labels)
-    law: Law = defaultdict(Fraction)
-    for flipped, probability in flips(labels, flip):
-        for draws in product(range(len(labels)), repeat=reports):
-            law[tuple(flipped[mate] for mate in draws)] += probability / Fraction(len(labels)) ** reports
-    return law
+    return _enumerated(
+        flips(labels, flip), len(labels), reports, lambda flipped, draws: tuple(flipped[i] for i in draws)
+    )
 
 
 def worst(laws: dict[int, tuple[Law, Law]], exp_epsilon: Fraction) -> Fraction:
@@ -81,8 +97,8 @@ def k_class_flips(
     labels = tuple(labels)
     for flipped in product(range(num_classes), repeat=len(labels)):
         probability = Fraction(1)
-        for true, told in zip(labels, flipped, strict=True):
-            probability *= 1 - flip if true == told else flip / (num_classes - 1)
+        for true, output in zip(labels, flipped, strict=True):
+            probability *= 1 - flip if true == output else flip / (num_classes - 1)
         yield flipped, probability
 
 
@@ -95,19 +111,19 @@ def roster_view(
     and the requests that they got. The learner sees which members hold no answer. If fewer than ``holding`` members
     hold one, the learner gets only the colluders' data.
     """
-    law: Law = defaultdict(Fraction)
     pool = len(labels)
-    mates = range(pool - colluders, pool)
-    for flipped, probability in k_class_flips(labels, flip, num_classes):
-        for draws in product(range(size), repeat=size):
-            held = [flipped[mate] if mate < pool else None for mate in draws]
-            seen: object = None
-            if sum(label is not None for label in held) >= holding:
-                seen = tuple((label, mate if mate in mates else None) for label, mate in zip(held, draws, strict=True))
-            known = tuple((flipped[mate], draws[mate], held[mate]) for mate in mates)
-            asked = tuple(i for i, mate in enumerate(draws) if mate in mates)
-            law[seen, known, asked] += probability / Fraction(size) ** size
-    return law
+    colluding = range(pool - colluders, pool)
+
+    def view(flipped, draws):
+        held = [flipped[i] if i < pool else None for i in draws]
+        seen = None
+        if sum(label is not None for label in held) >= holding:
+            seen = tuple((label, i if i in colluding else None) for label, i in zip(held, draws, strict=True))
+        known = tuple((flipped[i], draws[i], held[i]) for i in colluding)
+        asked = tuple(peer for peer, i in enumerate(draws) if i in colluding)
+        return seen, known, asked
+
+    return _enumerated(k_class_flips(labels, flip, num_classes), size, size, view)
 
 
 def coalition_view(
@@ -121,10 +137,10 @@ def coalition_view(
     """
     labels = (victim, *honest, *colluders)
     size, first = len(labels), 1 + len(honest)
-    law: Law = defaultdict(Fraction)
-    for flipped, probability in flips(labels, flip):
-        for draws in product(range(size), repeat=size):
-            seen = tuple((mate, flipped[mate]) for mate in draws[first:])
-            reports = tuple((flipped[mate], mate if query_logs and mate >= first else None) for mate in draws[:first])
-            law[flipped[first:], seen, reports] += probability / size**size
-    return law
+
+    def view(flipped, draws):
+        seen = tuple((i, flipped[i]) for i in draws[first:])
+        reports = tuple((flipped[i], i if query_logs and i >= first else None) for i in draws[:first])
+        return flipped[first:], seen, reports
+
+    return _enumerated(flips(labels, flip), size, size, view)

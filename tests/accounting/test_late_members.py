@@ -65,6 +65,7 @@ def test_the_earlier_formula_gives_the_plans_of_the_earlier_release(size, epsilo
     roster = (size, plan.holding_minimum)
     assert plan.flip_probability == flip
     assert planning.least_roster_flip(*roster, epsilon, plan.delta, num_classes=num_classes, late_members=False) == flip
+    planning._plans.clear()  # otherwise the plan is not checked again
     assert planning.rosters_fit([plan], epsilon, [plan.delta], late_members=False) == [True]
     assert planning.rosters_fit([plan], epsilon, [plan.delta]) == [False]
     assert epsilon < planning.roster_epsilon(*roster, flip, plan.delta, num_classes=num_classes) < 1.05 * epsilon
@@ -74,6 +75,7 @@ def test_a_flip_probability_grows_only_if_it_was_too_small_and_earlier_peers_acc
     sizes = range(2, 70, 3)
     plans, before = (planning.plan_rosters(sizes, 1.0, 0.05, late_members=late) for late in (True, False))
     deltas = [plan.delta for plan in plans]
+    planning._plans.clear()  # otherwise the plans are not checked again
     assert [new == old for new, old in zip(plans, before, strict=True)] == planning.rosters_fit(before, 1.0, deltas)
     assert all(new.flip_probability >= old.flip_probability for new, old in zip(plans, before, strict=True))
     assert all(planning.rosters_fit(plans, 1.0, deltas, late_members=False))

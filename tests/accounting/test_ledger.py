@@ -86,7 +86,7 @@ def test_different_releases_cost_less_than_the_sum_and_more_than_each():
 
 
 def test_each_adversary_has_an_account_of_its_own():
-    steps = NoisySteps(noise_multiplier=1.0, sampling_probability=0.1, steps=10)
+    steps = NoisySteps(noise_multiplier=8.0, sampling_probability=0.1, steps=10)
     updates = UpdateRounds(models=steps, report_epsilon=6.0, reports=3)
     assert updates.epsilon(MODELS, 1e-5) == steps.epsilon(MODELS, 1e-5)
     assert updates.epsilon(LEARNER, 1e-5) == updates.epsilon(EVERYBODY, 1e-5) == pytest.approx(18.0, abs=1e-4)

@@ -101,7 +101,7 @@ def test_a_shuffle_too_large_for_memory_is_refused_and_a_window_changes_nothing(
     monkeypatch.setattr(multiclass, "TAIL", 0.0)
     assert windowed == pytest.approx([multiclass.shuffled(members).delta(point) for point in (0.0, 0.5, 1.5)], rel=1e-9)
     monkeypatch.undo()
-    with pytest.raises(ConfigurationError, match="cluster_size: 1000000 given; the shuffle bound"):
+    with pytest.raises(ConfigurationError, match=r"^cluster_size: 1000000 "):
         multiclass.shuffled(Classes(cluster_size=10**6, num_classes=3, flip_probability=0.5))
 
 

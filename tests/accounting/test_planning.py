@@ -1,5 +1,6 @@
 """Planned rosters keep their guarantee, whichever members fail to answer."""
 
+import dataclasses
 import math
 import random
 
@@ -180,3 +181,14 @@ def test_a_cached_plan_is_returned_by_the_call_that_overflows_the_cache(monkeypa
     monkeypatch.setattr(planning, "KEPT_PLANS", 1)
     (first,) = planning.plan_rosters([10], 1.0625, 0.05)
     assert planning.plan_rosters([10, 11], 1.0625, 0.05)[0] == first
+
+
+def test_a_plan_is_checked_again_unless_it_was_found_for_the_same_question(monkeypatch):
+    plan = planning.plan_roster(30, 1.0, 0.05)
+    fewer_flips = dataclasses.replace(plan, flip_probability=0.9 * plan.flip_probability)
+    assert planning.rosters_fit([plan, fewer_flips], 1.0, [plan.delta] * 2) == [True, False]
+    assert planning.rosters_fit([plan], 1.0, [plan.delta / 2]) == [False]
+    assert planning.rosters_fit([plan], 0.9, [plan.delta]) == [False]
+    assert planning.rosters_fit([plan], 1.0, [plan.delta], colluders=1) == [False]
+    monkeypatch.setattr(planning, "TwoClassRoster", None)  # checking anything would fail
+    assert planning.rosters_fit([plan], 1.0, [plan.delta]) == [True]

@@ -8,6 +8,8 @@ import pytest
 from dp_accounting.pld import privacy_loss_distribution as pld
 
 from p2p_labeldp.accounting import cluster, repeated_rounds
+from p2p_labeldp.accounting.distributions.hockey_stick import Pair
+from p2p_labeldp.accounting.distributions.lower_tail import Mixture, mixture_pair
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 
 
@@ -27,9 +29,7 @@ def test_every_count_is_within_an_interval_of_dp_accounting(size, flip_probabili
 
 def test_a_symmetric_distribution_would_under_report():
     """By default the library checks only one direction, so ``symmetric=False`` is needed."""
-    laws = repeated_rounds.mixture_pair(
-        repeated_rounds.Mixture(ones=0, zeros=19, uniform=0, reports=20, flip_probability=0.02)
-    )
+    laws = mixture_pair(Mixture(ones=0, zeros=19, uniform=0, reports=20, flip_probability=0.02))
     zero = {t: math.log(mass) for t, mass in enumerate(laws.left) if mass > 0}
     one = {t: math.log(mass) for t, mass in enumerate(laws.right) if mass > 0}
     sides = [
@@ -52,12 +52,10 @@ def test_two_fresh_rounds_have_the_product_distribution_of_the_worst_count():
     size, flip_probability, delta = 6, 0.2, 1 / 36
     worst = 0.0
     for ones in range(size):
-        pair = repeated_rounds.mixture_pair(
-            repeated_rounds.Mixture(
-                ones=ones, zeros=size - 1 - ones, uniform=0, reports=size, flip_probability=flip_probability
-            )
+        pair = mixture_pair(
+            Mixture(ones=ones, zeros=size - 1 - ones, uniform=0, reports=size, flip_probability=flip_probability)
         )
-        product = repeated_rounds.Pair(left=pair.left[:, None] * pair.left, right=pair.right[:, None] * pair.right)
+        product = Pair(left=pair.left[:, None] * pair.left, right=pair.right[:, None] * pair.right)
         worst = max(worst, product.epsilon(delta), product.reversed().epsilon(delta))
     found = repeated_rounds.fresh_rounds_epsilon(
         cluster_size=size, flip_probability=flip_probability, rounds=2, delta=delta
@@ -99,17 +97,17 @@ def test_dp_accounting_is_imported_only_when_asked():
 def test_more_rounds_than_memory_holds_are_refused():
     def asked(rounds, flip_probability=1e-12):
         return repeated_rounds.fresh_rounds_epsilon(
-            cluster_size=100, flip_probability=flip_probability, rounds=rounds, delta=1e-4
+            cluster_size=10, flip_probability=flip_probability, rounds=rounds, delta=1e-4
         )
 
-    with pytest.raises(ConfigurationError, match="rounds: 200 given; at this flip probability, at most 108 rounds"):
+    with pytest.raises(ConfigurationError, match=r"^rounds: 200 .* 108 "):
         asked(200)
     assert 0 < asked(2, 0.3) < 2 * asked(1, 0.3)
 
 
 def test_the_omitted_upper_tail_is_added_to_delta():
-    mixture = repeated_rounds.Mixture(ones=0, zeros=2999, uniform=0, reports=3000, flip_probability=0.05)
-    pair = repeated_rounds.mixture_pair(mixture)
+    mixture = Mixture(ones=0, zeros=2999, uniform=0, reports=3000, flip_probability=0.05)
+    pair = mixture_pair(mixture)
     assert pair.left.size < 1500  # of 3001
     assert -1e-12 <= 1 - pair.left.sum() <= pair.omitted + 1e-12
     assert -1e-12 <= 1 - pair.right.sum() <= pair.omitted + 1e-12

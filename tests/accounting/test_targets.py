@@ -85,13 +85,19 @@ def test_the_smallest_size_meets_the_target_and_one_member_fewer_does_not():
     assert least_size(flip_probability=0.5, target_epsilon=0.1, most=100) == 2  # 1/s^2 is 1 for one member
 
 
+def test_the_search_for_a_size_evaluates_no_large_cluster_that_a_bound_decides(monkeypatch):
+    sizes, exact = [], cluster.epsilon
+    monkeypatch.setattr(cluster, "epsilon", lambda **given: sizes.append(given["cluster_size"]) or exact(**given))
+    assert least_size(flip_probability=0.1, target_epsilon=0.5) < max(sizes) < 5000
+
+
 def test_one_member_is_enough_where_its_own_flip_holds_the_target():
     assert least_size(flip_probability=0.4, target_epsilon=0.5, delta=1e-6, most=100) == 1  # local: .405
     assert least_size(flip_probability=0.1, target_epsilon=0.5, delta=1e-6, most=1000) > 1
 
 
 def test_a_target_that_no_size_meets_is_refused():
-    with pytest.raises(ConfigurationError, match="members do not meet"):
+    with pytest.raises(ConfigurationError, match=r"^flip_probability: .*200"):
         least_size(flip_probability=0.001, target_epsilon=0.1, most=200)
 
 

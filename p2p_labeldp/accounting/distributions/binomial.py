@@ -55,6 +55,12 @@ def window(n: int, low_mean: float, high_mean: float, variance: float, tail: flo
     return max(0, math.floor(low_mean - width)), min(n, math.ceil(high_mean + width))
 
 
+def likely_range(n: int, probability: float, tail: float) -> tuple[int, int]:
+    """Returns the range of Bin(n, probability) without its two tails of probability at most ``tail``."""
+    mean = n * probability
+    return window(n, mean, mean, mean * (1 - probability), tail)
+
+
 def pmf(n: int, probability: float, low: int, high: int, log_scale: float = 0.0) -> Floats:
     """Returns e^log_scale P(Bin(n, probability) = i) for i = low .. high, shape (high - low + 1,)."""
     counts = np.arange(low, high + 1)

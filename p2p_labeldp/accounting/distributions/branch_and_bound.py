@@ -43,9 +43,9 @@ from itertools import pairwise
 
 import numpy as np
 
-from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, pmf
+from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, likely_range, pmf
 from p2p_labeldp.accounting.distributions.lower_tail import Mixture, TailBlock, walk
-from p2p_labeldp.accounting.distributions.reported_ones import coefficients
+from p2p_labeldp.accounting.distributions.reported_ones import coefficients, given_label
 
 TIE = 1e-9  # relative difference below which two counts are treated as tied
 BUDGET = 350  # distributions to evaluate; after that, the largest remaining bound is returned
@@ -82,7 +82,7 @@ class Cluster:
         ``low`` equals ``high``.
         """
         width = high - low
-        revealed = _exceeded(width, 1 - 2 * self.flip_probability, tail)
+        revealed = likely_range(width, 1 - 2 * self.flip_probability, tail)[1]
         return self._mixture(low, high, revealed, tail), (2 * tail if width else 0.0)
 
     def cells(self, low: int, high: int, tail: float) -> Block:
@@ -93,7 +93,7 @@ class Cluster:
         """
         width = high - low
         truthful = 1 - 2 * self.flip_probability
-        parts = _cells(width, truthful, _exceeded(width, truthful, tail))
+        parts = _cells(width, truthful, likely_range(width, truthful, tail)[1])
         cells = tuple((probability, self._mixture(low, high, revealed, tail)) for revealed, probability in parts)
         return Block(cells=cells, exceeded=2 * tail if width else 0.0)
 
@@ -103,16 +103,9 @@ class Cluster:
             ones=low,
             zeros=self.pool - 1 - high,
             uniform=high - low - revealed,
-            reports=None if self.reports is None else _exceeded(self.reports, left / self.pool, tail),
+            reports=None if self.reports is None else likely_range(self.reports, left / self.pool, tail)[1],
             flip_probability=self.flip_probability,
         )
-
-
-def _exceeded(n: int, probability: float, tail: float) -> int:
-    """Returns a count that Bin(n, probability) exceeds with probability at most ``tail``."""
-    mean = n * probability
-    width = half_width(mean * (1 - probability), tail)
-    return n if width == math.inf else min(n, math.ceil(mean + width))
 
 
 def _cells(width: int, truthful: float, most: int) -> list[tuple[int, float]]:
@@ -255,10 +248,9 @@ def _climb_from_zero(value: Callable[[int], float], pool: int) -> None:
 def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> float:
     """Returns the smallest eps >= ``floor`` at which the block's bound is at most ``delta``, rounded up.
 
-    T counts the reports with label 1, and P0, P1 are its distributions if the victim's label is 0, 1. With y = e^eps,
-    the delta of each mixture in the block is max over c of P0(T <= c) - y P1(T <= c), a convex, piecewise linear
-    function of y. So is their weighted sum, and Newton's method from the left ends at its root. For eps above the
-    floor, the best c has a likelihood ratio of at least e^floor, so larger c are skipped.
+    With y = e^eps, the delta of each mixture in the block is max over c of P0(T <= c) - y P1(T <= c), a convex,
+    piecewise linear function of y. So is their weighted sum, and Newton's method from the left ends at its root. For
+    eps above the floor, the best c has a likelihood ratio of at least e^floor, so larger c are skipped.
     """
     least = math.exp(floor)
     allowed = delta - block.exceeded
@@ -289,15 +281,11 @@ def epsilon_of_cells(block: Block, delta: float, tail: float, floor: float) -> f
 
 
 def _cumulated(mixture: Mixture, tail: float, least: float) -> tuple[Floats, Floats, float]:
-    """Returns P(T <= c) if the victim's true label is 0, P(T <= c) if it is 1, and the truncated mass.
-
-    T is the number of reports with label 1. The arrays run over c until the likelihood ratio falls below ``least``.
-    """
+    """Returns P0(T <= c) and P1(T <= c) until the likelihood ratio falls below ``least``, and the truncated mass."""
     f = mixture.flip_probability
     zeros, ones, omitted = [], [], 0.0
     for block in walk(mixture, tail):
-        zero = (1 - f) * block.zero + f * block.one
-        one = f * block.zero + (1 - f) * block.one
+        zero, one = given_label(block.zero, block.one, f)
         zeros.append(zero)
         ones.append(one)
         omitted = block.omitted
@@ -310,18 +298,17 @@ def _cumulated(mixture: Mixture, tail: float, least: float) -> tuple[Floats, Flo
 def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
     """Returns the smallest eps >= 0 at which the mixture meets ``delta``, for the victim's label 0 against 1.
 
-    The condition is P0(T <= c) - e^eps P1(T <= c) <= delta for every c. T counts the reports with label 1, and P0, P1
-    are its distributions if the victim's label is 0, 1. The quotient (P0 - delta)/P1 first rises with c and then falls,
-    because each further outcome moves it towards that outcome's likelihood ratio, which falls in c. So the search ends
-    soon after the maximum. The result is rounded up.
+    The condition is P0(T <= c) - e^eps P1(T <= c) <= delta for every c. The quotient (P0 - delta)/P1 first rises with c
+    and then falls, because each further outcome moves it towards that outcome's likelihood ratio, which falls in c. So
+    the search ends soon after the maximum. The result is rounded up.
     """
     f = mixture.flip_probability
     zero_sum = one_sum = 0.0
     largest = 0.0
     for block in walk(mixture, tail):
         allowed = (delta - block.omitted) * math.exp(2 * LOG_SCALE)
-        zero = zero_sum + np.cumsum((1 - f) * block.zero + f * block.one)
-        one = one_sum + np.cumsum(f * block.zero + (1 - f) * block.one)
+        zero, one = given_label(block.zero, block.one, f)
+        zero, one = zero_sum + np.cumsum(zero), one_sum + np.cumsum(one)
         zero_sum, one_sum = float(zero[-1]), float(one[-1])
         with np.errstate(divide="ignore", invalid="ignore", over="ignore"):
             quotient = np.where(zero > allowed, (zero - allowed) / one, 0.0)
@@ -333,11 +320,7 @@ def epsilon_of(mixture: Mixture, delta: float, tail: float) -> float:
 
 
 def delta_of(mixture: Mixture, epsilon: float, tail: float) -> float:
-    """Returns the mixture's delta at ``epsilon`` for the victim's label 0 against 1, plus a term for truncation.
-
-    Delta is sum_t [ (1 - f - e^eps f) A(t) - (e^eps (1-f) - f) B(t) ]_+. A(t) and B(t) are the probabilities of t
-    reports with label 1 if the victim's flipped label is 0 and 1.
-    """
+    """Returns the mixture's delta at ``epsilon``, by the sum of ``coefficients``, plus a term for truncation."""
     keep, lose = coefficients(mixture.flip_probability, epsilon)
     total, block = 0.0, None
     with np.errstate(over="ignore"):

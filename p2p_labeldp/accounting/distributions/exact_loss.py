@@ -15,10 +15,11 @@ import numpy as np
 
 from p2p_labeldp.accounting.distributions import branch_and_bound, fair_bits, reported_ones
 from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, log_pmf
-from p2p_labeldp.accounting.distributions.branch_and_bound import TIE, Cluster
+from p2p_labeldp.accounting.distributions.branch_and_bound import TIE, Cluster, Worst
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING
+from p2p_labeldp.accounting.ranges import check_count, check_flip
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 ADD, REMOVE = "add", "remove"
@@ -49,6 +50,13 @@ class Loss:
     delta: float
     worst_ones: int
     direction: str
+
+
+def checked_cluster(cluster_size: int, flip_probability: float, reports: int | None) -> Cluster:
+    """Checks the arguments, and returns the ``Cluster`` that resamples. By default each member reports once."""
+    size = check_count(cluster_size, "cluster_size")
+    count = size if reports is None else check_count(reports, "reports")
+    return Cluster(pool=size, reports=count, flip_probability=check_flip(flip_probability))
 
 
 def local_delta(flip_probability: float, epsilon: float) -> float:
@@ -106,11 +114,11 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
     cluster = tractable
     f, p = cluster.flip_probability, cluster.pool
     local = local_delta(f, epsilon)
-    first, last, value = 0, p - 1, 0.0
+    worst = Worst(value=0.0, first=0, last=p - 1)
     if local > 0:
         if _by_tables(cluster):
             by_count = np.concatenate([reported_ones.deltas(rows, f, epsilon) for rows in _rows(cluster)])
-            first, last, value = _attained(by_count * math.exp(-2 * LOG_SCALE))
+            worst = _attained(by_count * math.exp(-2 * LOG_SCALE))
         elif (tail := _tail_for_epsilon(cluster, epsilon)) > LEAST_TAIL or epsilon < _largest_log_ratio(cluster):
             coarse = tail if tail == LEAST_TAIL else 1e4 * tail
             worst = branch_and_bound.worst_count(
@@ -121,8 +129,7 @@ def loss_at_epsilon(cluster: Cluster, epsilon: float) -> Loss:
                 lambda best: 1e-8 * best,
                 _budget(cluster),
             )
-            first, last, value = worst.first, worst.last, worst.value
-    return _loss(epsilon, min(value * (1 + ROUNDING), local), p, first, last)
+    return _loss(epsilon, min(worst.value * (1 + ROUNDING), local), p, worst.first, worst.last)
 
 
 @lru_cache(maxsize=1024)
@@ -134,33 +141,28 @@ def loss_at_delta(cluster: Cluster, delta: float) -> Loss:
         return _loss(bound, delta, cluster.pool, 0, cluster.pool - 1)
     cluster = tractable
     f, p = cluster.flip_probability, cluster.pool
-    local = local_epsilon(f)
-    first, last, value = 0, p - 1, 0.0
-    if delta == 0:
-        first, last, value = p - 1, p - 1, _largest_log_ratio(cluster)  # attained at T = 0; see ``cluster``
-    elif _by_tables(cluster):
+    worst = Worst(value=0.0, first=0, last=p - 1)
+    tail = max(delta * 1e-12, LEAST_TAIL)
+    if delta > 0 and _by_tables(cluster):
         by_count = np.concatenate([reported_ones.exponentials(rows, f, delta) for rows in _rows(cluster)])
-        first, last, value = _attained(np.log(np.maximum(by_count, 1.0)))
+        worst = _attained(np.log(np.maximum(by_count, 1.0)))
+    elif delta == 0 or (f < 0.5 and delta < 1e10 * tail):
+        # The largest loss covers any delta. It is attained at T = 0; see ``cluster``.
+        worst = Worst(value=_largest_log_ratio(cluster), first=p - 1, last=p - 1)
     elif f < 0.5:
-        tail = max(delta * 1e-12, LEAST_TAIL)
-        if delta < 1e10 * tail:
-            first, last, value = p - 1, p - 1, _largest_log_ratio(cluster)  # covers any delta
-        else:
-            coarse = max(delta * COARSE, tail)
-            worst = branch_and_bound.worst_count(
-                p,
-                lambda low, high, fine, floor: _block_epsilon(
-                    cluster, low, high, delta, tail if low == high else coarse, fine, floor
-                ),
-                lambda best: EPSILON_SLACK,
-                _budget(cluster),
-            )
-            first, last, value = worst.first, worst.last, worst.value
-    if value == 0:
-        first, last = 0, p - 1  # every count attains it
-    else:
-        value = min(value * (1 + ROUNDING) + ROUNDING / 10, local)
-    return _loss(value, delta, p, first, last)
+        coarse = max(delta * COARSE, tail)
+        worst = branch_and_bound.worst_count(
+            p,
+            lambda low, high, fine, floor: _block_epsilon(
+                cluster, low, high, delta, tail if low == high else coarse, fine, floor
+            ),
+            lambda best: EPSILON_SLACK,
+            _budget(cluster),
+        )
+    if worst.value == 0:
+        return _loss(0.0, delta, p, 0, p - 1)  # every count attains it
+    epsilon = min(worst.value * (1 + ROUNDING) + ROUNDING / 10, local_epsilon(f))
+    return _loss(epsilon, delta, p, worst.first, worst.last)
 
 
 def _by_tables(cluster: Cluster) -> bool:
@@ -173,10 +175,10 @@ def _rows(cluster: Cluster) -> Iterator[reported_ones.Rows]:
     return reported_ones.permuted(pool) if cluster.reports is None else reported_ones.resampled(pool, cluster.reports)
 
 
-def _attained(by_count: Floats) -> tuple[int, int, float]:
+def _attained(by_count: Floats) -> Worst:
     largest = float(by_count.max())
     attained = np.flatnonzero(by_count >= largest * (1 - TIE))
-    return int(attained[0]), int(attained[-1]), largest
+    return Worst(value=largest, first=int(attained[0]), last=int(attained[-1]))
 
 
 def _loss(epsilon: float, delta: float, pool: int, first: int, last: int) -> Loss:

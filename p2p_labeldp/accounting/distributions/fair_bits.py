@@ -40,13 +40,7 @@ STEPS = 50
 
 
 def deltas(size: int, flip_probability: float, epsilons: Floats) -> Floats:
-    """Returns an upper bound on a cluster's delta against the learner, for each of ``epsilons``.
-
-    Args:
-        size: Number of members, s.
-        flip_probability: Probability f that a label is flipped.
-        epsilons: Values at which delta is evaluated, each at least 0.
-    """
+    """Returns an upper bound on a cluster's delta against the learner, for each of ``epsilons``."""
     from scipy import special
 
     ratio = np.exp(np.minimum(epsilons, 700.0))

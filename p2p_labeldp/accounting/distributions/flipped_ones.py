@@ -16,7 +16,7 @@ from functools import lru_cache
 
 import numpy as np
 
-from p2p_labeldp.accounting.distributions.binomial import Floats, pmf, window
+from p2p_labeldp.accounting.distributions.binomial import Floats, likely_range, pmf
 
 CHUNK = 32  # label counts that are computed together
 
@@ -56,7 +56,6 @@ class Pool:
 
     Args:
         size: Number p of members that answer label requests, at least 1.
-        flip_probability: Probability f that a label is flipped.
         tail: Probability that may be dropped from each tail of each binomial; 0 cuts nothing.
         log_scale: Distributions are returned times e^log_scale.
     """
@@ -89,11 +88,7 @@ class Pool:
         ``last``.
         """
         f = self.flip_probability
-        ones, zeros = first, self.size - 1 - last
-        return (
-            window(ones, ones * f, ones * f, ones * f * (1 - f), self.tail),
-            window(zeros, zeros * f, zeros * f, zeros * f * (1 - f), self.tail),
-        )
+        return likely_range(first, f, self.tail), likely_range(self.size - 1 - last, f, self.tail)
 
     def _convolve(self, chunk: Chunk) -> Floats:
         f = self.flip_probability

@@ -59,5 +59,12 @@ class Pair:
 
         return epsilon
 
+    def losses(self) -> tuple[Floats, Floats, Floats]:
+        """Returns ``left``, ``right`` and ln(left/right) of the outcomes that are possible under ``left``."""
+        support = self.left > 0
+        left, right = self.left[support], self.right[support]
+        with np.errstate(divide="ignore"):
+            return left, right, np.log(left) - np.log(right)
+
     def reversed(self) -> Pair:
         return Pair(left=self.right, right=self.left, omitted=self.omitted)

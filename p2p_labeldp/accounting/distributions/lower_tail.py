@@ -15,8 +15,9 @@ from dataclasses import dataclass
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, log_pmf, pmf, window
+from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, half_width, likely_range, log_pmf, pmf
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
+from p2p_labeldp.accounting.distributions.reported_ones import given_label
 
 TAIL = 1e-18  # mass that is truncated from a full distribution and added to delta
 BLOCK, END_BLOCK = 64, 16  # near 0 and r, (r-t)/(t+1) changes so fast that longer blocks exceed the range of doubles
@@ -59,8 +60,7 @@ class Mixture:
 
     @staticmethod
     def _binomial_window(members: int, probability: float, tail: float, log_scale: float = 0.0) -> tuple[int, Floats]:
-        mean = members * probability
-        first, last = window(members, mean, mean, mean * (1 - probability), tail)
+        first, last = likely_range(members, probability, tail)
         return first, pmf(members, probability, first, last, log_scale)
 
 
@@ -80,11 +80,8 @@ class TailBlock:
 def walk(mixture: Mixture, tail: float) -> Iterator[TailBlock]:
     """Yields the distributions of the number of reports with label 1, in ascending blocks of values.
 
-    The blocks run from the smallest value whose probability is not negligible up to the number of reports.
-
-    Args:
-        mixture: The cluster's members and its number of reports.
-        tail: Probability that may be dropped from each tail of each distribution; 0 drops nothing.
+    The blocks run from the smallest value whose probability is not negligible up to the number of reports. The
+    probability ``tail`` may be dropped from each tail of each distribution; 0 drops nothing.
     """
     low, distribution = mixture.others(tail)
     if mixture.reports is None:
@@ -182,7 +179,6 @@ def _start(r: int, weights: Floats, share: Floats, tail: float) -> tuple[int, fl
 
 def mixture_pair(mixture: Mixture) -> Pair:
     """Returns the distributions of the number of reports with label 1, given the victim's true label 0 and 1."""
-    f = mixture.flip_probability
     last = _last_count(mixture)
     blocks, count = [], 0
     for block in walk(mixture, TAIL):
@@ -192,7 +188,8 @@ def mixture_pair(mixture: Mixture) -> Pair:
             break
     zero = np.concatenate([block.zero for block in blocks]) * math.exp(-2 * LOG_SCALE)
     one = np.concatenate([block.one for block in blocks]) * math.exp(-2 * LOG_SCALE)
-    return Pair(left=(1 - f) * zero + f * one, right=f * zero + (1 - f) * one, omitted=blocks[-1].omitted + TAIL)
+    left, right = given_label(zero, one, mixture.flip_probability)
+    return Pair(left=left, right=right, omitted=blocks[-1].omitted + TAIL)
 
 
 def _last_count(mixture: Mixture) -> int:

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, pmf_by_share, window
+from p2p_labeldp.accounting.distributions.binomial import LOG_SCALE, Floats, likely_range, pmf_by_share
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 
 ROUNDING = 1e-11  # relative safety margin: sums of a few thousand terms are accurate to about 1e-12
@@ -35,12 +35,13 @@ class Rows:
     one: Floats
 
 
-def resampled(pool: Pool, reports: int) -> Iterator[Rows]:
+def resampled(pool: Pool, reports: int, *, known: int = 0, total: int | None = None) -> Iterator[Rows]:
     """Yields the distributions of the number of ones among ``reports`` uniform draws from the flipped labels.
 
-    ``pool`` must be scaled by 2^450 and not truncated.
+    ``pool`` must be scaled by 2^450 and not truncated. With ``total``, the draws are from this many members: those of
+    ``pool``, and others of whom ``known`` have flipped label 1.
     """
-    by_share = pmf_by_share(reports, pool.size, (0, pool.size), (0, reports), LOG_SCALE)
+    by_share = pmf_by_share(reports, total or pool.size, (known, known + pool.size), (0, reports), LOG_SCALE)
     for chunk in pool.chunks():
         others = pool.laws(chunk)
         yield Rows(
@@ -62,11 +63,14 @@ def permuted(pool: Pool) -> Iterator[Rows]:
         )
 
 
-def coefficients(flip_probability: float, epsilon: float) -> tuple[float, float]:
-    """Returns the weights (a, b) = (1 - f - e^eps f, e^eps (1-f) - f) in delta = sum_t [a A(t) - b B(t)]_+.
+def given_label(zero: Floats, one: Floats, flip_probability: float) -> tuple[Floats, Floats]:
+    """Converts A and B to the distributions given the victim's true label 0 and 1."""
+    f = flip_probability
+    return (1 - f) * zero + f * one, f * zero + (1 - f) * one
 
-    A(t) and B(t) are the probabilities of t reports with label 1 if the victim's flipped label is 0 and 1.
-    """
+
+def coefficients(flip_probability: float, epsilon: float) -> tuple[float, float]:
+    """Returns the weights (a, b) = (1 - f - e^eps f, e^eps (1-f) - f) in delta = sum_t [a A(t) - b B(t)]_+."""
     e = math.exp(min(epsilon, MAX_EXPONENT))
     return 1 - flip_probability - e * flip_probability, e * (1 - flip_probability) - flip_probability
 
@@ -82,14 +86,9 @@ def deltas(rows: Rows, flip_probability: float, epsilon: float) -> Floats:
 
 
 def exponentials(rows: Rows, flip_probability: float, delta: float) -> Floats:
-    """Returns e^eps at ``delta`` for each row. A value below 1 means that eps = 0 suffices.
-
-    The value is max over c of (P0(T <= c) - delta)/P1(T <= c). T counts the reports with label 1, and P0, P1 are its
-    distributions if the victim's true label is 0, 1.
-    """
-    f = flip_probability
-    surplus = np.cumsum((1 - f) * rows.zero + f * rows.one, axis=1) - delta * math.exp(2 * LOG_SCALE)
-    mass = np.cumsum(f * rows.zero + (1 - f) * rows.one, axis=1)
+    """Returns e^eps = max over c of (P0(T <= c) - delta)/P1(T <= c) for each row. Below 1, eps = 0 suffices."""
+    zero, one = given_label(rows.zero, rows.one, flip_probability)
+    surplus, mass = np.cumsum(zero, axis=1) - delta * math.exp(2 * LOG_SCALE), np.cumsum(one, axis=1)
     with np.errstate(divide="ignore", invalid="ignore", over="ignore"):  # no mass left: infinite
         quotients: Floats = np.where(surplus > 0, surplus / mass, 0.0).max(axis=1)
     return quotients
@@ -120,8 +119,7 @@ def deltas_by_count(pool: Pool, reports: int, epsilon: float) -> Floats:
     by_count = np.zeros(p)
     for chunk in pool.chunks():
         last = math.floor((chunk.high + 1) / p * (reports - epsilon * (p - chunk.high - 1)))
-        share = chunk.low / p
-        first, _ = window(reports, reports * share, reports * share, reports * share * (1 - share), tail)
+        first, _ = likely_range(reports, chunk.low / p, tail)
         if min(last, reports) < first:
             continue
         by_share = pmf_by_share(reports, p, (chunk.low, chunk.high + 1), (first, min(last, reports)))

@@ -101,18 +101,12 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
 
 
 def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) -> Floats:
-    """Returns a bound on delta for each given case: a roster, and the number of its members that answer.
+    """Returns a bound on delta for each given case: an index ``roster`` into ``rosters``, and the size of a pool.
 
     The bound covers two data sets: all members besides the victim have the same label, or ``unlike`` of them differ.
     The worse data set is taken separately for each number of reports. This is stricter than taking the worse total, and
     peers that run earlier versions check their roster this way. They do not check late members, so there the total
     is enough.
-
-    Args:
-        rosters: Parameters of all rosters.
-        roster: Index into ``rosters``, for each case.
-        pool: Number of members that answer, for each case.
-        unlike: Number of members with the minority label in the second data set, for each case.
     """
     deltas = np.empty(len(roster))
     for start in range(0, len(roster), BATCH // 2):
@@ -384,8 +378,11 @@ def _powers(log_odds: Floats, first: Ints, count: int) -> Floats:
 
 def _binomial(trials: Ints, count: Ints, probability: Floats) -> Floats:
     """Returns P(Bin(trials, probability) = count), 0 for a count above ``trials``; all arguments are broadcast."""
-    logs = log_factorials(int(trials.max()))
-    k = np.minimum(count, trials)
-    rest = trials - k
-    distribution = logs[trials] - logs[k] - logs[rest] + k * np.log(probability) + rest * np.log1p(-probability)
-    return np.where(count <= trials, np.exp(distribution), 0.0)
+    logs = log_factorials(int(max(trials.max(), count.max())))
+    rest = np.maximum(trials - count, 0)
+    exponent = logs[trials] - logs[count]
+    exponent -= logs[rest]  # in place: these are the largest arrays of a check
+    exponent += count * np.log(probability)
+    exponent += rest * np.log1p(-probability)
+    distribution: Floats = np.exp(exponent, out=np.zeros_like(exponent), where=count <= trials)
+    return distribution

@@ -1,3 +1,1 @@
 """Privacy loss of training with Gaussian noise."""
-
-from __future__ import annotations

@@ -16,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 from scipy import special
 
-from p2p_labeldp.accounting.bisection import smallest
+from p2p_labeldp.accounting.bisection import doubled, interval, smallest
 from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
 from p2p_labeldp.errors import check_number
 
@@ -35,12 +35,7 @@ def delta(mu: float | Reals, epsilon: float) -> Reals:
 
 
 def epsilon(mu: float, delta_: float) -> float:
-    """Returns the smallest epsilon at ``delta_``, rounded up. It is infinite for delta 0.
-
-    Args:
-        mu: Sensitivity divided by the standard deviation of the noise, above 0.
-        delta_: Delta of the guarantee, at least 0 and below 1.
-    """
+    """Returns the smallest epsilon at ``delta_`` for ``mu`` > 0, rounded up. It is infinite for delta 0."""
     check_number(mu, "mu", above=0)
     return least_epsilon(lambda eps: float(delta(mu, eps)), check_delta(delta_))
 
@@ -50,16 +45,13 @@ def least_epsilon(profile: Callable[[float], float], delta_: float) -> float:
 
     It is infinite for delta 0.
     """
+
+    def holds(eps: float) -> bool:
+        return profile(eps) <= delta_
+
     if delta_ == 0:
         return math.inf
-    if profile(0.0) <= delta_:
-        return 0.0
-    low, high = 0.0, 1.0
-    while profile(high) > delta_:
-        low, high = high, 2 * high
-        if high == math.inf:
-            return high
-    return smallest(lambda eps: profile(eps) <= delta_, low, high, precision=TOLERANCE)
+    return 0.0 if holds(0.0) else smallest(holds, *doubled(holds), precision=TOLERANCE)
 
 
 def largest_mu(epsilon_: float, delta_: float) -> float:
@@ -69,10 +61,8 @@ def largest_mu(epsilon_: float, delta_: float) -> float:
     release, whose mu^2 is the sum of theirs (Dong, Roth and Su, arXiv 1905.02383, corollary 3.3).
     """
     check_number(delta_, "delta", above=0, below=1)
-    low, high = 0.0, 1.0
-    while float(delta(high, epsilon_)) <= delta_:
-        low, high = high, 2 * high
-    while high - low > TOLERANCE * high:
-        middle = (low + high) / 2
-        low, high = (middle, high) if float(delta(middle, epsilon_)) <= delta_ else (low, middle)
-    return low
+
+    def exceeds(mu: float) -> bool:
+        return not float(delta(mu, epsilon_)) <= delta_
+
+    return interval(exceeds, *doubled(exceeds), precision=TOLERANCE)[0]

@@ -27,7 +27,6 @@ from dataclasses import dataclass
 from fractions import Fraction
 
 import numpy as np
-import numpy.typing as npt
 from scipy import special
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
@@ -46,9 +45,6 @@ class Iteration:
         steps: Number of gradient steps. Each example is used in only one of them.
         noise_multiplier: Standard deviation of the noise divided by the sensitivity of a step's gradient.
         noise_only_steps: Number of extra steps at the end that add noise but no gradient.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     steps: int
@@ -103,6 +99,6 @@ class Iteration:
         losses = (check_number(alpha, "alpha", above=1) - 1) * alpha * self._means() ** 2 / 2
         return float(special.logsumexp(losses) - math.log(self.steps)) / (alpha - 1)
 
-    def _means(self) -> npt.NDArray[np.float64]:
+    def _means(self) -> gaussian.Reals:
         remaining = np.arange(1, self.steps + 1, dtype=np.float64) + self.noise_only_steps
         return 1.0 / (self.noise_multiplier * np.sqrt(remaining))

@@ -54,9 +54,6 @@ class SubsampledGaussian:
         noise_multiplier: Standard deviation of the noise divided by the clipping norm.
         sampling_probability: q in (0, 1]. Each example is in a batch independently with this probability.
         steps: Number of steps, T.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     noise_multiplier: float
@@ -112,14 +109,7 @@ class SubsampledGaussian:
 def noise_for(
     *, epsilon: float, delta: float, sampling_probability: float, steps: int, relation: Relation = "replace"
 ) -> float:
-    """Returns a noise multiplier whose PLD epsilon at ``delta`` is between 99.8% and 100% of ``epsilon``.
-
-    Each evaluation takes about half a second. Log epsilon is almost linear in log noise, so a few secant steps are
-    enough. The returned multiplier was itself evaluated and meets the target.
-
-    Raises:
-        ConfigurationError: No multiplier up to 1000 meets the target.
-    """
+    """Returns ``least_noise`` for the PLD epsilon at ``delta``. Each evaluation takes about half a second."""
 
     def spent(noise: float) -> float:
         tried = SubsampledGaussian(noise_multiplier=noise, sampling_probability=sampling_probability, steps=steps)
@@ -132,7 +122,8 @@ def least_noise(spent: Callable[[float], float], epsilon: float) -> float:
     """Returns a noise multiplier at which the decreasing function ``spent`` is 99.8% to 100% of ``epsilon``.
 
     ``spent`` maps a noise multiplier to its epsilon. The result is never below ``LEAST_NOISE``, even if that much noise
-    spends less than 99.8%.
+    spends less than 99.8%. Log epsilon is almost linear in log noise, so a few secant steps replace a longer bisection.
+    The returned multiplier was itself evaluated and meets the target.
 
     Raises:
         ConfigurationError: No multiplier up to 1000 meets the target.

@@ -7,5 +7,3 @@
 - ``privacy_profile``: delta over epsilon as an array, and as a privacy loss distribution
 - ``dp_events``: events of dp-accounting as releases, and back
 """
-
-from __future__ import annotations

@@ -37,11 +37,7 @@ class History:
     of_peer: Mapping[Hashable, Subset] = field(default_factory=dict)
 
     def with_releases(self, more: Sequence[AnyRelease], peers: Iterable[Hashable] | None) -> History:
-        """Adds releases of the labels of ``peers``, or of all labels.
-
-        Raises:
-            ConfigurationError: ``peers`` is empty, or has a missing or repeated id.
-        """
+        """Adds releases of the labels of ``peers``, which must pass ``check_peers``, or of all labels."""
         releases = (*self.releases, *more)
         indices = tuple(range(len(self.releases), len(releases)))
         if peers is None:

@@ -121,7 +121,6 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         return colluders == 0 and self.num_classes == 2 and all(self._is_exact(members) for members in self.clusters)
 
     def describe(self) -> str:
-        """Returns a short text with the cluster sizes and the number of rounds."""
         sizes = sorted({members.size for members in self.clusters})
         size_text = f"{sizes[0]}" if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
         rounds_text = f", {self.rounds} rounds with the same flips" if self.rounds > 1 else ""
@@ -129,23 +128,18 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
 
     def _keeps_target(self, view: str, delta: float) -> bool:
         """Returns whether the planned epsilon holds at ``delta``. This is faster than computing epsilon."""
-        if self.target_epsilon is None or colluders_of(view) != 0 or self.smallest < 2 or self._repeated:
+        repeated = self.rounds > 1 or self.reports is not None or self.exchange == PERMUTE
+        if self.target_epsilon is None or colluders_of(view) != 0 or self.smallest < 2 or repeated:
             return False
         return delta == planning.roster_delta(self.smallest) and all(
             planning.roster_fits(
-                members.size,
-                members.holding_minimum or members.size,
-                members.flip_probability,
+                *_roster(members),
                 self.target_epsilon,
                 planning.roster_delta(members.size),
                 num_classes=self.num_classes,
             )
             for members in self.clusters
         )
-
-    @property
-    def _repeated(self) -> bool:
-        return self.rounds > 1 or self.reports is not None or self.exchange == PERMUTE
 
     def _epsilon(self, members: Members, colluders: int | None, delta: float) -> float:
         if colluders is None or colluders >= members.size:
@@ -242,5 +236,5 @@ def _binary(classes: Classes) -> Cluster:
 
 
 def _roster(members: Members) -> tuple[int, int, float]:
-    assert members.holding_minimum is not None
-    return members.size, members.holding_minimum, members.flip_probability
+    holding = members.size if members.holding_minimum is None else members.holding_minimum
+    return members.size, holding, members.flip_probability

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
 INTERVAL = 1e-4
 """Spacing of the grid of privacy losses: dp-accounting's default. Composition needs the same grid everywhere."""
+CONVOLUTION_ERROR = 1e-15
+"""Error of each convolution, added to delta."""
 LARGEST_LOSS = 60.0
 """Largest epsilon of a profile. Larger losses count as infinite."""
 _GROWTH = 1.005
@@ -66,10 +68,7 @@ def pure(epsilon: float) -> Floats:
 
 def of_pair(pair: Pair) -> Floats:
     """Returns the hockey-stick divergence of ``pair.left`` from ``pair.right`` at each of ``EPSILONS``."""
-    support = pair.left > 0
-    left, right = pair.left[support], pair.right[support]
-    with np.errstate(divide="ignore"):
-        losses = np.log(left) - np.log(right)
+    left, right, losses = pair.losses()
     order = np.argsort(-losses, kind="stable")  # the rare, revealing outcomes first: sums of small numbers stay exact
     above = np.searchsorted(-losses[order], -EPSILONS, side="left")
     left_above = np.append(0.0, np.cumsum(left[order]))[above]

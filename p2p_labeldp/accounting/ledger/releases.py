@@ -18,7 +18,7 @@ import msgspec
 import numpy as np
 
 from p2p_labeldp.accounting import gaussian_shares
-from p2p_labeldp.accounting.distributions.binomial import pmf, window
+from p2p_labeldp.accounting.distributions.binomial import likely_range, pmf
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
 from p2p_labeldp.accounting.dp_sgd import gaussian
@@ -139,8 +139,7 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         """Returns a dominating pair: the distributions of the number of flips in ``times`` randomized responses."""
         level = self._epsilon_each(view)
         flip = 1 / (1 + math.exp(min(level, 700.0)))
-        mean = self.times * flip
-        first, last = window(self.times, mean, mean, mean * (1 - flip), TAIL)
+        first, last = likely_range(self.times, flip, TAIL)
         left = pmf(self.times, flip, first, last)
         losses = level * (self.times - 2 * np.arange(first, last + 1))
         # Outcomes with a negative loss add nothing to delta.
@@ -157,7 +156,6 @@ class PureRelease(Release, frozen=True, kw_only=True, omit_defaults=True, tag="p
         return self.mechanism == UNIFORM_RR and self.times == 1
 
     def describe(self) -> str:
-        """Returns a short text with the mechanism, its epsilon and the number of releases."""
         again = f", {self.times} times" if self.times > 1 else ""
         limits = f", {self.claim}" * bool(self.claim) + ", with a trusted curator" * self.curator
         return f"{self.mechanism} at epsilon {self.level:.4g}{again}{limits}"
@@ -197,7 +195,6 @@ class NoisySteps(Release, frozen=True, kw_only=True, tag="dp_sgd"):
         return self.sampling_probability == 1
 
     def describe(self) -> str:
-        """Returns a short text with the steps, the noise multiplier and the sampling probability."""
         return f"DP-SGD, {self.steps} steps, noise {self.noise_multiplier:g}, sampling {self.sampling_probability:g}"
 
     @property
@@ -214,15 +211,12 @@ class SeenInPart(Release, frozen=True, kw_only=True):
     """A release of which each adversary sees a different part. Subclasses define ``_seen``."""
 
     def epsilon(self, view: str, delta: float) -> float:
-        """Returns the epsilon of the part that the adversary sees."""
         return self._seen(view).epsilon(view, delta)
 
     def delta(self, view: str, epsilon: float) -> float:
-        """Returns the delta of the part that the adversary sees."""
         return self._seen(view).delta(view, epsilon)
 
     def losses(self, view: str) -> PrivacyLossDistribution:
-        """Returns the privacy loss distribution of the part of the release that the adversary ``view`` sees."""
         return self._seen(view).losses(view)
 
     def is_exact(self, view: str) -> bool:
@@ -265,7 +259,6 @@ class MaskedSums(SeenInPart, frozen=True, kw_only=True, tag="masked_sums"):
         return cls(sums=steps(group.honest), own=steps(1), colluders=group.colluders)
 
     def describe(self) -> str:
-        """Returns a short text with the numbers of rounds and tolerated colluders."""
         return f"masked sums, {self.sums.steps} rounds, for up to {self.colluders} malicious members"
 
     def _seen(self, view: str) -> Release:
@@ -288,7 +281,6 @@ class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
         check_count(self.reports, "reports")
 
     def describe(self) -> str:
-        """Returns a short text with the numbers of rounds and reports, and the epsilon of a report."""
         return f"updates, {self.models.steps} rounds, up to {self.reports} reports at epsilon {self.report_epsilon:g}"
 
     def _seen(self, view: str) -> Release:

@@ -14,6 +14,7 @@ from functools import lru_cache, reduce
 from typing import TYPE_CHECKING, TypeVar
 
 from p2p_labeldp.accounting.ledger import privacy_profile
+from p2p_labeldp.accounting.ledger.privacy_profile import CONVOLUTION_ERROR
 from p2p_labeldp.accounting.ledger.releases import Release
 from p2p_labeldp.accounting.ranges import check_delta, check_epsilon
 from p2p_labeldp.errors import UnsupportedComposition
@@ -23,8 +24,6 @@ if TYPE_CHECKING:
 
 LEAST_DELTA = 1e-12
 """Smallest delta for convolution. Below it, truncation in dp-accounting makes every epsilon infinite."""
-CONVOLUTION_ERROR = 1e-15
-"""Error of each convolution, added to delta."""
 
 Counts = Mapping[Release, int]
 """Number of independent releases of each kind."""

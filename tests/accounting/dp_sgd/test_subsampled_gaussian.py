@@ -13,20 +13,22 @@ TRAINING = SubsampledGaussian(noise_multiplier=1.0, sampling_probability=0.01, s
 
 def test_the_accountants_keep_their_order():
     removed = TRAINING.pld_epsilon(1e-5, relation="add_or_remove")
-    assert removed < TRAINING.rdp_epsilon(1e-5) < 1.3 * removed
-    assert removed < TRAINING.pld_epsilon(1e-5) < 2 * removed
+    replaced, renyi = TRAINING.pld_epsilon(1e-5), TRAINING.rdp_epsilon(1e-5)
+    assert removed < renyi < 1.3 * removed
+    assert removed < replaced < 2 * removed
     # what dp-accounting 0.6 says
     assert removed == pytest.approx(1.828243645591767, rel=1e-3)
-    assert TRAINING.rdp_epsilon(1e-5) == pytest.approx(2.101366525420273, rel=1e-3)
-    assert TRAINING.pld_epsilon(1e-5) == pytest.approx(2.843445811703821, rel=1e-3)
+    assert renyi == pytest.approx(2.101366525420273, rel=1e-3)
+    assert replaced == pytest.approx(2.843445811703821, rel=1e-3)
 
 
 @pytest.mark.parametrize(("relation", "distance"), [("replace", 2.0), ("add_or_remove", 1.0)])
 def test_without_sampling_it_is_the_gaussian_mechanism(relation, distance):
     whole = SubsampledGaussian(noise_multiplier=4.0, sampling_probability=1.0, steps=9)
     exact = gaussian.epsilon(distance * 3 / 4, 1e-5)
-    assert exact <= whole.pld_epsilon(1e-5, relation=relation) + 1e-9
-    assert whole.pld_epsilon(1e-5, relation=relation) == pytest.approx(exact, rel=2e-3)
+    found = whole.pld_epsilon(1e-5, relation=relation)
+    assert exact <= found + 1e-9
+    assert found == pytest.approx(exact, rel=2e-3)
 
 
 def test_planned_noise_meets_the_target():
@@ -76,5 +78,5 @@ def test_epsilon_of_many_steps_is_at_least_the_exact_one(monkeypatch, delta):
 
 def test_the_search_for_noise_reaches_its_stated_limit():
     assert 999 <= least_noise(lambda noise: 999 / noise, 1.0) <= 1000
-    with pytest.raises(ConfigurationError, match="choose a larger epsilon"):
+    with pytest.raises(ConfigurationError, match=r"^epsilon: 1.0 "):
         least_noise(lambda noise: 1001 / noise, 1.0)
