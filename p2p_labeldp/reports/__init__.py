@@ -10,5 +10,3 @@
 - ``measurements``: a measured epsilon in words
 - ``rounding``: upper bounds, always rounded up
 """
-
-from __future__ import annotations

@@ -12,5 +12,3 @@
 - ``spreadsheet_text``: escapes text that a spreadsheet would run as a formula
 - ``statement``: the signed guarantee of a run, and its verification
 """
-
-from __future__ import annotations

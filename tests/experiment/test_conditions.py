@@ -55,8 +55,8 @@ def test_a_peer_that_never_gets_the_manifest_ends_as_unreachable(study_of):
 
 
 def test_a_seed_repeats_the_losses(study_of):
-    study = replace(study_of(seed=2, sizes=(8,)), conditions=Conditions(message_loss=0.1, delay=0.1, leaving=0.2))
-    assert virtual.play(study).facts == virtual.play(study).facts
+    local = replace(study_of(seed=2, sizes=(8,)), conditions=Conditions(message_loss=0.1, delay=0.1, leaving=0.2))
+    assert virtual.play(local).facts == virtual.play(local).facts
 
 
 @pytest.mark.parametrize("kind", ["resampling", "masked_counts"])

@@ -114,7 +114,7 @@ def test_a_cluster_below_the_peers_minimum_abstains_on_every_engine():
     assert arrays.result.outcomes == peers.result.outcomes == {"reported": 60 - abstaining, "abstained": abstaining}
     assert transcript(arrays.facts) == transcript(peers.facts)
     assert timeless(arrays.result) == timeless(peers.result)
-    reasons = collections.Counter(fact.reason for fact in arrays.facts if isinstance(fact, Ended))
+    reasons = collections.Counter(event.reason for event in arrays.facts if isinstance(event, Ended))
     assert reasons == {None: 60 - abstaining, Reason.CLUSTER_TOO_SMALL: abstaining}
     assert len(arrays.noisy.labels) == 60 - abstaining
 
@@ -161,8 +161,8 @@ def test_a_permutation_is_planned_by_the_shuffles_own_epsilon():
 
 def test_each_member_is_selected_once_in_a_permutation_but_not_in_resampling():
     for kind, once in (("permute", True), ("resample", False)):
-        facts = run_small(f"exchange.kind={kind}", engine="population", seed=0).facts
-        served = [fact.mate for fact in facts if isinstance(fact, Asked)]
+        recorded = run_small(f"exchange.kind={kind}", engine="population", seed=0).facts
+        served = [event.mate for event in recorded if isinstance(event, Asked)]
         assert len(served) == 60
         assert (sorted(served) == list(range(60))) is once
 
@@ -173,12 +173,12 @@ def test_each_member_is_selected_once_in_a_permutation_but_not_in_resampling():
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_every_result_has_each_adversarys_guarantee_for_the_worst_cluster(engine):
     done = run_small(engine=engine, seed=0).result
-    alone, one, everyone, mates = done.views
+    alone, one, everyone, members = done.views
     assert [view.view for view in done.views] == ["learner", "learner+1", "learner+all", "mates"]
     assert alone.epsilon == max(cluster.epsilon for cluster in done.clusters)
     assert alone.delta == max(cluster.delta for cluster in done.clusters)
     assert everyone.epsilon == max(cluster.local_epsilon for cluster in done.clusters)
-    assert (everyone.delta, mates.epsilon, mates.delta) == (0, 0, 0)
+    assert (everyone.delta, members.epsilon, members.delta) == (0, 0, 0)
     assert one.delta > max(1 / cluster.size * (1 - cluster.flip_probability) for cluster in done.clusters)
     assert 0 < one.epsilon < everyone.epsilon
     assert alone.method.startswith("exact: resampling")
@@ -188,7 +188,7 @@ def test_every_result_has_each_adversarys_guarantee_for_the_worst_cluster(engine
 def test_reports_are_listed_only_when_asked_for():
     assert run_small(engine="population", seed=0).result.reports is None
     done = run_small("output.reports=true", engine="population", seed=0)
-    accepted = [(fact.peer, fact.cluster, fact.label) for fact in done.facts if isinstance(fact, Accepted)]
+    accepted = [(event.peer, event.cluster, event.label) for event in done.facts if isinstance(event, Accepted)]
     assert [(report.peer, report.cluster, report.label) for report in done.result.reports] == accepted
     assert len(accepted) == 60
 
@@ -242,19 +242,19 @@ class Watched(experiment.NoProgress):
     def playing(self, *, peers, clusters, engine, pace):
         self.told.append((peers, clusters, engine))
 
-    def happened(self, fact):
-        self.told.append(fact)
+    def happened(self, event):
+        self.told.append(event)
 
     def learning(self):
         self.told.append("learning")
 
 
 def played_in_memory(drop=()):
-    def play(study, *, on_fact):
-        played = virtual.play(study)
-        for fact in played.facts:
-            on_fact(fact)
-        kept = [fact for fact in played.facts if not (isinstance(fact, Ended) and fact.peer in drop)]
+    def play(local, *, on_fact):
+        played = virtual.play(local)
+        for event in played.facts:
+            on_fact(event)
+        kept = [event for event in played.facts if not (isinstance(event, Ended) and event.peer in drop)]
         return virtual.EngineResult(facts=kept, collected=played.collected, messages=played.messages, bytes=12345)
 
     return play
@@ -267,7 +267,7 @@ def test_the_launchers_events_are_passed_on_as_they_arrive(monkeypatch):
     assert watched.told[0] == (60, len(done.result.clusters), "processes")
     assert watched.told[1:-1] == done.facts
     assert watched.told[-1] == "learning"
-    assert sum(isinstance(fact, Joined) for fact in watched.told) == 60
+    assert sum(isinstance(event, Joined) for event in watched.told) == 60
     assert done.result.bytes == 12345
     assert transcript(done.facts) == transcript(run(small(), engine="population", seed=2).facts)
 
@@ -362,9 +362,9 @@ def test_a_cluster_larger_than_a_peers_tables_is_refused_by_real_peers_only(monk
 
 
 def test_every_peer_of_the_population_engine_asks_once_or_abstains():
-    facts = list(run_small("policy.minimum_size=12", engine="population", seed=0).facts)
-    asked = {fact.peer for fact in facts if isinstance(fact, Asked)}
-    abstained = {fact.peer for fact in facts if isinstance(fact, Ended) and fact.outcome is Outcome.ABSTAINED}
+    recorded = list(run_small("policy.minimum_size=12", engine="population", seed=0).facts)
+    asked = {event.peer for event in recorded if isinstance(event, Asked)}
+    abstained = {event.peer for event in recorded if isinstance(event, Ended) and event.outcome is Outcome.ABSTAINED}
     assert asked | abstained == set(range(60))
     assert not asked & abstained
 

@@ -95,10 +95,10 @@ RUNS = [
 
 @pytest.mark.parametrize(("setting", "engine"), RUNS)
 def test_every_order_gives_the_same_saved_files(in_each_order, monkeypatch, setting, engine):
-    keep = experiment.keep
+    save = experiment.save_run
 
     def without_times(done, directory):
-        keep(dataclasses.replace(done, result=msgspec.structs.replace(done.result, seconds={})), directory)
+        save(dataclasses.replace(done, result=msgspec.structs.replace(done.result, seconds={})), directory)
 
     def run():
         files = saved("run", "round.toml", "--engine", engine, "--set", setting, "--quiet")
@@ -112,8 +112,8 @@ def test_every_order_gives_the_same_saved_files(in_each_order, monkeypatch, sett
 
 def test_every_order_gives_the_same_peers_to_the_engine_of_processes(in_each_order):
     def given():
-        study = experiment.prepare(config.load("round.toml"), engine="processes", seed=None).study
-        return {"features": study.features.tobytes(), "labels": study.labels.tobytes(), "terms": study.terms}
+        local = experiment.prepare(config.load("round.toml"), engine="processes", seed=None).study
+        return {"features": local.features.tobytes(), "labels": local.labels.tobytes(), "terms": local.terms}
 
     assert_equal(in_each_order(given))
 

@@ -119,8 +119,8 @@ def test_other_true_training_labels_change_no_saved_file_if_the_output_is_fixed(
     monkeypatch.setattr(owner, name, once(getattr(owner, name)))
     files = []
     for labels in (prepared.split.train_labels, 1 - prepared.split.train_labels):
-        split, study = replace(prepared.split, train_labels=labels), replace(prepared.study, labels=labels)
-        other = replace(prepared, split=split, study=study)
+        split, local = replace(prepared.split, train_labels=labels), replace(prepared.study, labels=labels)
+        other = replace(prepared, split=split, study=local)
         monkeypatch.setattr(experiment.preparation, "prepare", lambda *_, other=other, **__: other)
         done = experiment.run(chosen, engine="population", seed=None)
         done.result.seconds.clear()

@@ -65,16 +65,16 @@ PRIVATE = Result(
 IDS = [f"{n:02d}feedfacecafe{n:02d}" for n in range(6)]
 
 
-def facts(mates, labels):
+def round_events(members, labels):
     """Yields all events that six deployed peers and their learner could have recorded."""
     yield Opened(peer="learner", id="aa" * 8)
     yield Signed(peer="learner", cluster=0, size=100, flip_probability=0.2, delta=1e-4, holding_minimum=98, at=5.0)
-    for peer, mate, label in zip(IDS, mates, labels, strict=True):
+    for peer, member, label in zip(IDS, members, labels, strict=True):
         yield Joined(peer=peer, cluster=0, id=peer, at=1.0)
         yield Listed(peer=peer, cluster=0, at=5.0)
-        yield Asked(peer=peer, mate=mate, at=6.0)
-        yield Answered(peer=mate, asker=peer, at=6.5)
-        yield Exchanged(peer=peer, to=mate, about="Ask", sent=100, received=200, at=6.0)
+        yield Asked(peer=peer, mate=member, at=6.0)
+        yield Answered(peer=member, asker=peer, at=6.5)
+        yield Exchanged(peer=peer, to=member, about="Ask", sent=100, received=200, at=6.0)
         yield Held(peer=peer, at=7.0)
         yield Ready(peer=peer, holding=True, at=8.0)
         yield Tallied(peer=peer, ready=b"?", holding=b"?", at=9.0)
@@ -86,8 +86,8 @@ def facts(mates, labels):
 
 
 def kept(result=PRIVATE, *, happened=None, name="one", **config):
-    facts_of = facts(IDS, [0, 1] * 3) if happened is None else happened
-    return SavedRun(name=name, result=result, config={**CONFIG, **config}, happened=add_up(facts_of))
+    recorded = round_events(IDS, [0, 1] * 3) if happened is None else happened
+    return SavedRun(name=name, result=result, config={**CONFIG, **config}, happened=add_up(recorded))
 
 
 def changed(**changes):

@@ -41,47 +41,47 @@ PARTIES = ("learner", MATES, f"learner+{MATES}", "observer", "learner+observer")
 
 
 @pytest.fixture
-def study(study_of):
+def local(study_of):
     return study_of(seed=3, sizes=SIZES)
 
 
-def played(study):
-    return virtual.play(study, latency=LATENCY).facts
+def played(local):
+    return virtual.play(local, latency=LATENCY).facts
 
 
-def seen(facts, party):
-    features = {fact.peer: (float(fact.peer), 0.5) for fact in facts if isinstance(fact, Accepted)}
-    return view(facts, parse_adversary(party), features=features)
+def seen(recorded, party):
+    features = {event.peer: (float(event.peer), 0.5) for event in recorded if isinstance(event, Accepted)}
+    return view(recorded, parse_adversary(party), features=features)
 
 
 def of(lines, saw):
     return [line for line in lines if line["saw"] == saw]
 
 
-def asked(facts):
-    return {fact.peer: fact.mate for fact in facts if isinstance(fact, Asked)}
+def asked(recorded):
+    return {event.peer: event.mate for event in recorded if isinstance(event, Asked)}
 
 
 # -- complete views -----------------------------------------------------------------------------------------------
 
 
-def test_the_learner_sees_rosters_and_one_label_for_each_report(study):
-    facts = played(study)
-    lines = seen(facts, "learner")
+def test_the_learner_sees_rosters_and_one_label_for_each_report(local):
+    recorded = played(local)
+    lines = seen(recorded, "learner")
     assert set(collections.Counter(line["saw"] for line in lines)) == {"roster", "report", "exchange"}
     rosters = of(lines, "roster")
     assert [(one["cluster"], one["size"], len(one["members"])) for one in rosters] == [(0, 5, 5), (1, 12, 12)]
     assert sorted(member for one in rosters for member in one["members"]) == list(range(17))
-    accepted = {fact.peer: (fact.at, fact.cluster, fact.label) for fact in facts if isinstance(fact, Accepted)}
+    accepted = {event.peer: (event.at, event.cluster, event.label) for event in recorded if isinstance(event, Accepted)}
     assert {one["peer"]: (one["at"], one["cluster"], one["label"]) for one in of(lines, "report")} == accepted
     assert all(one["features"] == (one["peer"], 0.5) for one in of(lines, "report"))
     assert all("learner" in (one["peer"], one["to"]) for one in of(lines, "exchange"))
 
 
-def test_members_see_their_own_label_requests_and_no_label(study):
-    facts = played(study)
-    lines = seen(facts, MATES)
-    mate = asked(facts)
+def test_members_see_their_own_label_requests_and_no_label(local):
+    recorded = played(local)
+    lines = seen(recorded, MATES)
+    mate = asked(recorded)
     expected = {(asker, chosen) for asker, chosen in mate.items() if {asker, chosen} & {3, 11}}
     assert {(one["asker"], one["mate"]) for one in of(lines, "ask")} == expected
     assert {(one["asker"], one["origin"]) for one in of(lines, "box")} == expected
@@ -94,52 +94,52 @@ def test_members_see_their_own_label_requests_and_no_label(study):
         assert len(one["ready"]) in SIZES
 
 
-def test_a_member_sees_only_its_own_roster_refusals_report_and_outcome(study):
-    facts = played(study)
+def test_a_member_sees_only_its_own_roster_refusals_report_and_outcome(local):
+    recorded = played(local)
     refused = [Rejected(peer=peer, at=1.0, about=f"of {peer}") for peer in (*range(17), "learner")]
-    cluster = {fact.peer: fact.cluster for fact in facts if isinstance(fact, Committed)}
+    cluster = {event.peer: event.cluster for event in recorded if isinstance(event, Committed)}
     assert set(cluster.values()) == {0, 1}
-    for mate in range(17):
-        lines = seen([*facts, *refused], f"mates:{mate}")
-        assert [one["cluster"] for one in of(lines, "roster")] == [cluster[mate]]
+    for member in range(17):
+        lines = seen([*recorded, *refused], f"mates:{member}")
+        assert [one["cluster"] for one in of(lines, "roster")] == [cluster[member]]
         for saw in ("refusal", "reported", "ended"):
-            assert [one["peer"] for one in of(lines, saw)] == [mate]
-    assert [one["about"] for one in of(seen([*facts, *refused], "learner"), "refusal")] == ["of learner"]
-    together = of(seen([*facts, *refused], f"learner+{MATES}"), "refusal")
+            assert [one["peer"] for one in of(lines, saw)] == [member]
+    assert [one["about"] for one in of(seen([*recorded, *refused], "learner"), "refusal")] == ["of learner"]
+    together = of(seen([*recorded, *refused], f"learner+{MATES}"), "refusal")
     assert {one["about"] for one in together} == {"of learner", "of 3", "of 11"}
-    assert not of(seen([*facts, *refused], "observer"), "refusal")
+    assert not of(seen([*recorded, *refused], "observer"), "refusal")
 
 
-def test_a_coalition_knows_the_origin_of_labels_that_its_members_exchanged(study):
-    facts = played(study)
-    reports = of(seen(facts, f"learner+{MATES}"), "report")
+def test_a_coalition_knows_the_origin_of_labels_that_its_members_exchanged(local):
+    recorded = played(local)
+    reports = of(seen(recorded, f"learner+{MATES}"), "report")
     known = {one["peer"]: one["origin"] for one in reports if "origin" in one}
-    assert known == {asker: chosen for asker, chosen in asked(facts).items() if {asker, chosen} & {3, 11}}
+    assert known == {asker: chosen for asker, chosen in asked(recorded).items() if {asker, chosen} & {3, 11}}
     assert 0 < len(known) < len(reports) == sum(SIZES)
 
 
-def test_an_observer_sees_only_senders_receivers_and_sizes(study):
-    facts = played(study)
-    lines = seen(facts, "observer")
+def test_an_observer_sees_only_senders_receivers_and_sizes(local):
+    recorded = played(local)
+    lines = seen(recorded, "observer")
     assert {tuple(line) for line in lines} == {("saw", "at", "peer", "to", "sent", "received")}
-    assert len(lines) == sum(isinstance(fact, Exchanged) for fact in facts)
-    ask = next(one for one in of(seen(facts, MATES), "exchange") if one["about"] == "Ask")
+    assert len(lines) == sum(isinstance(event, Exchanged) for event in recorded)
+    ask = next(one for one in of(seen(recorded, MATES), "exchange") if one["about"] == "Ask")
     lengths = ask["sent"], ask["received"]
     assert {(one["peer"], one["to"]) for one in lines if (one["sent"], one["received"]) == lengths} == {
-        (asker, chosen) for asker, chosen in asked(facts).items() if asker != chosen
+        (asker, chosen) for asker, chosen in asked(recorded).items() if asker != chosen
     }  # so an observer recognises label requests by their length
 
 
-def test_a_run_of_the_population_engine_has_the_same_view_without_times(study):
-    clusters = Clustering.from_payload(study.terms.clustering).assign(study.features)
-    arrays = list(population.play(study.labels, clusters, [0.1, 0.1], seed=study.seed).facts())
-    facts = played(study)
+def test_a_run_of_the_population_engine_has_the_same_view_without_times(local):
+    clusters = Clustering.from_payload(local.terms.clustering).assign(local.features)
+    arrays = list(population.play(local.labels, clusters, [0.1, 0.1], seed=local.seed).facts())
+    recorded = played(local)
 
     def without_time(lines):
         chosen = [line for line in lines if line["saw"] in ("ask", "box", "report")]
         return sorted(json.dumps({**line, "at": 0.0}) for line in chosen)
 
-    assert without_time(seen(arrays, f"learner+{MATES}")) == without_time(seen(facts, f"learner+{MATES}"))
+    assert without_time(seen(arrays, f"learner+{MATES}")) == without_time(seen(recorded, f"learner+{MATES}"))
     with pytest.raises(ConfigurationError, match="this run had no network"):
         seen(arrays, "observer")
 
@@ -147,25 +147,25 @@ def test_a_run_of_the_population_engine_has_the_same_view_without_times(study):
 # -- nothing else ----------------------------------------------------------------------------------------------------
 
 
-def with_other_labels(study):
-    """Returns the study with labels permuted among the peers."""
-    labels = np.random.default_rng(1).permutation(study.labels)
-    assert (labels != study.labels).any()
-    return dataclasses.replace(study, labels=labels)
+def with_other_labels(local):
+    """Returns the round with labels permuted among the peers."""
+    labels = np.random.default_rng(1).permutation(local.labels)
+    assert (labels != local.labels).any()
+    return dataclasses.replace(local, labels=labels)
 
 
-def test_permuted_labels_do_not_change_the_view_of_members_or_an_observer(study):
-    before, after = played(study), played(with_other_labels(study))
+def test_permuted_labels_do_not_change_the_view_of_members_or_an_observer(local):
+    before, after = played(local), played(with_other_labels(local))
     for party in (MATES, "observer"):
         assert seen(before, party) == seen(after, party)
     for party in PARTIES:
         if "learner" in party:  # the control: the learner's view differs, and only in the labels
             assert seen(before, party) != seen(after, party)
-            blind = [[{**line, "label": None} for line in seen(facts, party)] for facts in (before, after)]
+            blind = [[{**line, "label": None} for line in seen(recorded, party)] for recorded in (before, after)]
             assert blind[0] == blind[1]
 
 
-def test_the_comparison_detects_messages_whose_length_depends_on_the_label(study, monkeypatch):
+def test_the_comparison_detects_messages_whose_length_depends_on_the_label(local, monkeypatch):
     """The positive control: the length of an encrypted answer reveals the label."""
     seal = virtual._TransparentKeys.seal
 
@@ -174,15 +174,15 @@ def test_the_comparison_detects_messages_whose_length_depends_on_the_label(study
         return seal(self, public, grown, info=info)
 
     monkeypatch.setattr(virtual._TransparentKeys, "seal", leaky)
-    before, after = played(study), played(with_other_labels(study))
+    before, after = played(local), played(with_other_labels(local))
     for party in (MATES, "observer"):
         assert seen(before, party) != seen(after, party)
 
 
-def one_label(study):
-    """Returns the study with equal flipped labels, so that other selected members give the same reports."""
-    terms = msgspec.structs.replace(study.terms, target_epsilon=None, flip_probability=0.0)
-    return dataclasses.replace(study, terms=terms, labels=np.ones_like(study.labels))
+def one_label(local):
+    """Returns the round with equal flipped labels, so that other selected members give the same reports."""
+    parameters = msgspec.structs.replace(local.terms, target_epsilon=None, flip_probability=0.0)
+    return dataclasses.replace(local, terms=parameters, labels=np.ones_like(local.labels))
 
 
 def drawing_others(monkeypatch):
@@ -191,21 +191,21 @@ def drawing_others(monkeypatch):
     monkeypatch.setattr(exchange.resampling, "mate_index", lambda word, size: (drawn(word, size) + 1) % size)
 
 
-def test_other_selected_members_do_not_change_the_view_of_the_learner(study, monkeypatch):
+def test_other_selected_members_do_not_change_the_view_of_the_learner(local, monkeypatch):
     """No label, time or length changes, so the view cannot reveal who requested a label from whom."""
-    study = one_label(study)
-    before = played(study)
+    local = one_label(local)
+    before = played(local)
     drawing_others(monkeypatch)
-    after = played(study)
+    after = played(local)
     assert all(asked(before)[peer] != asked(after)[peer] for peer in range(sum(SIZES)))
     assert seen(before, "learner") == seen(after, "learner")
     for party in PARTIES[1:]:  # the control: the views of members change
         assert seen(before, party) != seen(after, party)
 
 
-def test_the_comparison_detects_reports_in_the_order_of_selected_members(study, monkeypatch):
+def test_the_comparison_detects_reports_in_the_order_of_selected_members(local, monkeypatch):
     """The positive control: the time of a report reveals the selected member."""
-    study, on_closing = one_label(study), ReportPhase.on_closing_deadline
+    local, on_closing = one_label(local), ReportPhase.on_closing_deadline
 
     def hasty(self, now):
         on_closing(self, now)
@@ -214,20 +214,20 @@ def test_the_comparison_detects_reports_in_the_order_of_selected_members(study, 
             peer.set_alarm("report", now + 0.01 * peer.name_of(peer.my.exchange.mate))
 
     monkeypatch.setattr(ReportPhase, "on_closing_deadline", hasty)
-    before = played(study)
+    before = played(local)
     drawing_others(monkeypatch)
-    assert seen(before, "learner") != seen(played(study), "learner")
+    assert seen(before, "learner") != seen(played(local), "learner")
 
 
-def test_the_comparison_detects_reports_that_name_the_selected_member(study, monkeypatch):
+def test_the_comparison_detects_reports_that_name_the_selected_member(local, monkeypatch):
     """The positive control: the length of a report reveals the selected member."""
-    study, make = one_label(study), report.make
+    local, make = one_label(local), report.make
     before_draws = exchange.Exchange.draw
 
     def draw(self):
-        mate = before_draws(self)
-        self._keys.leak = self._roster.members.index(mate)
-        return mate
+        member = before_draws(self)
+        self._keys.leak = self._roster.members.index(member)
+        return member
 
     def leaky(features, box, *, roster, keys, round_key):
         made = make(features, box, roster=roster, keys=keys, round_key=round_key)
@@ -235,9 +235,9 @@ def test_the_comparison_detects_reports_that_name_the_selected_member(study, mon
 
     monkeypatch.setattr(exchange.Exchange, "draw", draw)
     monkeypatch.setattr(report, "make", leaky)
-    before = played(study)
+    before = played(local)
     drawing_others(monkeypatch)
-    assert of(seen(before, "learner"), "exchange") != of(seen(played(study), "learner"), "exchange")
+    assert of(seen(before, "learner"), "exchange") != of(seen(played(local), "learner"), "exchange")
 
 
 # -- adversaries ----------------------------------------------------------------------------------------------------
@@ -261,27 +261,27 @@ def test_invalid_adversaries_are_refused(text):
         parse_adversary(text)
 
 
-def test_a_member_that_is_not_in_the_run_is_refused(study):
+def test_a_member_that_is_not_in_the_run_is_refused(local):
     with pytest.raises(ConfigurationError, match="the run has no peers 17, 99"):
-        seen(played(study), "mates:3,17,99")
+        seen(played(local), "mates:3,17,99")
 
 
-def test_a_run_of_a_deployed_learner_has_no_view_of_members(study):
-    own = [fact for fact in played(study) if isinstance(fact, Opened | Signed | Listed | Accepted)]
+def test_a_run_of_a_deployed_learner_has_no_view_of_members(local):
+    own = [event for event in played(local) if isinstance(event, Opened | Signed | Listed | Accepted)]
     assert of(seen(own, "learner"), "report")
     with pytest.raises(ConfigurationError, match="only those of a deployed learner"):
         seen(own, "mates:3")
 
 
-def test_rosters_that_a_restarted_learner_recorded_twice_are_shown_once(study):
-    facts = played(study)
-    again = [fact for fact in facts if isinstance(fact, Signed | Listed)]
+def test_rosters_that_a_restarted_learner_recorded_twice_are_shown_once(local):
+    recorded = played(local)
+    again = [event for event in recorded if isinstance(event, Signed | Listed)]
     assert len(again) == 2 + sum(SIZES)
-    assert seen([*facts, *again], "learner") == seen(facts, "learner")
+    assert seen([*recorded, *again], "learner") == seen(recorded, "learner")
 
 
 def test_a_peer_without_an_answer_has_no_encrypted_label_in_the_view():
-    facts = [
+    recorded = [
         Signed(peer="learner", cluster=0, size=2, flip_probability=0.1, delta=0.25, holding_minimum=2),
         Asked(peer=0, mate=1, at=1.0),
         Asked(peer=1, mate=1, at=1.0),
@@ -289,6 +289,6 @@ def test_a_peer_without_an_answer_has_no_encrypted_label_in_the_view():
         Held(peer=1, at=2.0),
         *(Ended(peer=peer, outcome=Outcome.ABSTAINED) for peer in (0, 1)),
     ]
-    lines = seen(facts, "mates:0,1")
+    lines = seen(recorded, "mates:0,1")
     assert [(one["asker"], one["mate"]) for one in of(lines, "ask")] == [(0, 1), (1, 1)]
     assert [(one["asker"], one["origin"]) for one in of(lines, "box")] == [(1, 1)]

@@ -13,6 +13,7 @@ from p2p_labeldp.reports.html.markup import STYLE
 BROWSER = shutil.which("chromium") or shutil.which("chromium-browser") or shutil.which("google-chrome")
 pytestmark = [pytest.mark.processes, pytest.mark.skipif(BROWSER is None, reason="no Chromium")]
 WIDTH, HEIGHT = 900, 5000
+SLOT = 600  # pixels of height for one figure
 LEARNER = [re.search(r"--learner: #(\w{6})", block)[1] for block in re.findall(r":root \{(.*?)\}", STYLE, re.DOTALL)]
 
 
@@ -67,17 +68,17 @@ def test_every_figure_is_visible(page, opened, tmp_path):
     text = page.read_text()
     figures = re.findall(r"<figure>.*?</figure>", text)
     assert len(figures) == 5
-    for number, figure in enumerate(figures):
-        alone = tmp_path / f"{number}.html"
-        alone.write_text(text[: text.index("<h1>")] + figure + "</main></body></html>")
-        opened(alone, f"--screenshot={tmp_path / 'shot.png'}", f"--window-size={WIDTH},600")
-        assert drawn(pixels(tmp_path / "shot.png"), LEARNER[0]) > 40, figure[:200]
-    empty = tmp_path / "empty.html"
-    empty.write_text(
-        re.sub(r"<(rect|circle|polyline)[^>]*/>", "", alone.read_text()).replace('line class="learner"', "g")
+    empty = re.sub(r"<(rect|circle|polyline)[^>]*/>", "", figures[-1]).replace('line class="learner"', "g")
+    slots = "".join(
+        f'<div style="position: absolute; top: {SLOT * number}px; width: 800px">{figure}</div>'
+        for number, figure in enumerate([*figures, empty])
     )
-    opened(empty, f"--screenshot={tmp_path / 'shot.png'}", f"--window-size={WIDTH},600")
-    assert drawn(pixels(tmp_path / "shot.png"), LEARNER[0]) <= 40
+    apart = tmp_path / "apart.html"
+    apart.write_text(text[: text.index("<h1>")] + slots + "</main></body></html>")
+    opened(apart, f"--screenshot={tmp_path / 'shot.png'}", f"--window-size={WIDTH},{HEIGHT}")
+    picture = pixels(tmp_path / "shot.png")
+    visible = [drawn(picture[top : top + SLOT], LEARNER[0]) > 40 for top in range(0, 6 * SLOT, SLOT)]
+    assert visible == [True] * 5 + [False]  # the empty figure is the control
 
 
 def test_the_page_can_be_printed(page, opened, tmp_path):

@@ -7,7 +7,6 @@ from pathlib import Path
 import pytest
 
 import p2p_labeldp
-from p2p_labeldp.reports import plots
 from p2p_labeldp.reports.plots import Band, bands_against_size, save
 
 ESTIMATED = Band(cluster_size=512, measured=0.1, exact=0.3, shuffle=0.5, local=2.2, estimate=(0.27, 0.33, 0.36))
@@ -47,11 +46,11 @@ def test_accuracy_has_its_own_axis_if_there_is_any():
     assert [list(line.get_xdata()) for line in figure.axes[1].lines] == [[8, 64], [8, 64]]
 
 
-def test_the_figure_without_flips_is_empty_and_raises_no_error(tmp_path):
+def test_the_figure_without_flips_is_empty_and_raises_no_error():
     endless = Band(cluster_size=8, measured=3.0, exact=math.inf, shuffle=math.inf, local=math.inf)
     figure = bands_against_size([endless], title="t")
     assert [text.get_text() for text in figure.axes[0].texts] == [r"no flips: $\varepsilon$ is infinite"]
-    save(figure, tmp_path / "a")
+    figure.draw_without_rendering()
 
 
 def test_the_same_numbers_give_the_same_files(tmp_path):
@@ -71,15 +70,16 @@ def made(path):
     return ("a", "b")
 
 
-def test_existing_files_are_kept_if_writing_a_format_fails(tmp_path, monkeypatch):
-    figure = bands_against_size(BANDS, title="t")
-    save(figure, tmp_path / "measure")
-    before = (tmp_path / "measure.png").read_bytes()
-    monkeypatch.setattr(plots, "FORMATS", ("png",))
-    monkeypatch.setattr(type(figure), "savefig", lambda *_args, **_rest: (_ for _ in ()).throw(OSError("full")))
+def test_existing_files_are_kept_if_writing_a_format_fails(tmp_path):
+    class FullDisk:
+        def savefig(self, path, **_options):
+            path.write_bytes(b"half")
+            raise OSError("full")
+
+    (tmp_path / "measure.png").write_bytes(b"earlier")
     with pytest.raises(OSError, match="full"):
-        save(figure, tmp_path / "measure")
-    assert (tmp_path / "measure.png").read_bytes() == before
+        save(FullDisk(), tmp_path / "measure")
+    assert (tmp_path / "measure.png").read_bytes() == b"earlier"
 
 
 def test_only_this_module_imports_matplotlib():

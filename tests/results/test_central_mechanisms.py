@@ -48,9 +48,13 @@ def test_a_central_mechanism_releases_every_label_and_states_its_guarantee(kind)
         assert views["learner+all"] == wanted
     assert ("curator" in views) == (kind == "cluster_rr")
     assert views.get("curator", math.inf) == math.inf
-    facts = list(done.facts)
-    assert sum(isinstance(fact, Accepted) for fact in facts) == sum(isinstance(fact, Ended) for fact in facts) == 80
-    assert not any(isinstance(fact, Asked) for fact in facts)
+    recorded = list(done.facts)
+    assert (
+        sum(isinstance(event, Accepted) for event in recorded)
+        == sum(isinstance(event, Ended) for event in recorded)
+        == 80
+    )
+    assert not any(isinstance(event, Asked) for event in recorded)
     assert result.unverified is False
 
 

@@ -50,9 +50,9 @@ def test_a_changed_result_fails(tmp_path, key, field, check):
 
 def test_only_the_learner_sees_sums_and_no_party_sees_a_label(tmp_path):
     result = saved(tmp_path)
-    facts, features = adversary_view.read_run(tmp_path)
+    recorded, features = adversary_view.read_run(tmp_path)
     for party, sums in (("learner", result.sums), ("mates:1,2+observer", [])):
-        lines = adversary_view.view(facts, adversary_view.parse_adversary(party), features=features)
+        lines = adversary_view.view(recorded, adversary_view.parse_adversary(party), features=features)
         assert [list(line["counts"]) for line in lines if line["saw"] == "sum"] == sums
         assert not any("label" in line for line in lines)
 

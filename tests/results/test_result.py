@@ -106,10 +106,10 @@ def test_each_peer_counts_once_and_as_failed_without_an_outcome():
     def end(peer, outcome):
         return Ended(peer=peer, outcome=outcome)
 
-    facts = [*FACTS, end(1, Outcome.ABSTAINED), end(1, Outcome.ABSTAINED), end(2, Outcome.REPORTED)]
-    assert count_outcomes(facts, 3) == {"reported": 2, "abstained": 1}
-    assert count_outcomes(facts, 5) == {"reported": 2, "abstained": 1, "failed": 2}
-    assert count_outcomes([*facts, end(3, Outcome.FAILED)], 5) == {"reported": 2, "abstained": 1, "failed": 2}
+    recorded = [*FACTS, end(1, Outcome.ABSTAINED), end(1, Outcome.ABSTAINED), end(2, Outcome.REPORTED)]
+    assert count_outcomes(recorded, 3) == {"reported": 2, "abstained": 1}
+    assert count_outcomes(recorded, 5) == {"reported": 2, "abstained": 1, "failed": 2}
+    assert count_outcomes([*recorded, end(3, Outcome.FAILED)], 5) == {"reported": 2, "abstained": 1, "failed": 2}
 
 
 def test_a_result_with_a_seed_is_marked_as_seeded():
@@ -201,11 +201,11 @@ def test_a_failed_run_leaves_no_files(tmp_path):
 
 
 def test_files_are_written_completely_or_not_at_all_and_the_result_last(tmp_path):
-    def facts():
+    def recorded():
         yield FACTS[0]
         raise OSError("no space left")
 
     with pytest.raises(OSError, match="no space left"), claimed(tmp_path) as directory:
-        directory.write(result=RESULT, facts=facts(), noisy=NOISY, config=CONFIG)
+        directory.write(result=RESULT, facts=recorded(), noisy=NOISY, config=CONFIG)
     assert not list(tmp_path.iterdir())
     assert results.CLAIM == ".running"

@@ -61,14 +61,14 @@ function drawGraph() {
       return [peer, [cx + r * Math.cos(angle), cy + r * Math.sin(angle)]];
     }));
     const dot = Math.min(alone ? 9 : 5, Math.max(2.5, Math.PI * r / members.length - 1.5));
-    for (const [peer, [, , mate, answered]] of members) {
-      if (mate === null || !at.has(mate)) continue;
+    for (const [peer, [, , selected, answered]] of members) {
+      if (selected === null || !at.has(selected)) continue;
       asked += 1;
       held += answered ? 1 : 0;
-      const [[x1, y1], [x2, y2]] = [at.get(peer), at.get(mate)];
+      const [[x1, y1], [x2, y2]] = [at.get(peer), at.get(selected)];
       const out = [(x1 - cx) / r, (y1 - cy) / r];
       let d;
-      if (peer === mate) {  // a loop outside the ring
+      if (peer === selected) {  // a loop outside the ring
         const [ax, ay] = [x1 + out[0] * dot, y1 + out[1] * dot];
         const [tx, ty] = [-out[1] * dot, out[0] * dot];
         const [fx, fy] = [out[0] * 2.6 * dot, out[1] * 2.6 * dot];
@@ -98,9 +98,9 @@ function drawGraph() {
 }
 
 function drawList(shown) {
-  const rows = shown.flatMap(([cluster, members]) => members.map(([peer, [, step, mate, held]]) => make("tr", {},
+  const rows = shown.flatMap(([cluster, members]) => members.map(([peer, [, step, selected, held]]) => make("tr", {},
     make("th", { scope: "row", class: "number" }, String(peer)), make("td", { class: "number" }, String(cluster)),
-    make("td", {}, step), make("td", {}, mate === null ? "–" : mate === peer ? "itself" : `peer ${mate}`),
+    make("td", {}, step), make("td", {}, selected === null ? "–" : selected === peer ? "itself" : `peer ${selected}`),
     make("td", {}, held ? "yes" : "no"))));
   const head = ["peer", "cluster", "last step", "selected member", "has the answer"].map((name, number) =>
     make("th", number < 2 ? { scope: "col", class: "number" } : { scope: "col" }, name));

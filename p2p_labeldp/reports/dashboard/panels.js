@@ -183,7 +183,7 @@ function drawTime() {
   if (!ends.length) return;
   const learner = cells.get("round").kind === "learner";
   const percent = (share) => `${(100 * share).toFixed(1)} %`;
-  const rows = [["met", "records of their mates that peers hold", percent], ["gossip", learner ? "bytes of the learner's gossip" : "bytes of gossip", bytes],
+  const rows = [["met", "records of other members that peers hold", percent], ["gossip", learner ? "bytes of the learner's gossip" : "bytes of gossip", bytes],
     ["answers", "answers held", whole], ["reports", "reports accepted", whole]]
     .filter(([name]) => !(learner && (name === "answers" || name === "met")));
   const bins = under("time/");
@@ -243,7 +243,7 @@ function held(bins, ends) {
 
 function drawClusters() {
   const learner = cells.get("round").kind === "learner";
-  const study = cells.get("round").kind === "study";
+  const seeded = cells.get("round").kind === "study";
   const rows = under("cluster/");
   const columns = [["cluster", (row, id) => String(id)]];
   const count = (name) => (row) => whole(row[name] || 0);
@@ -253,7 +253,7 @@ function drawClusters() {
   }
   columns.push(["roster", (row) => row.size === undefined ? "–" : whole(row.size)],
     ["label changed", (row) => row.flip === undefined ? "–" : `${(100 * row.flip).toPrecision(3)} %`]);
-  if (study) columns.push(["asked", count("asked")]);
+  if (seeded) columns.push(["asked", count("asked")]);
   if (!learner) columns.push(["have an answer", count("holding")]);
   columns.push(["needed", (row) => row.needed === undefined ? "–" : whole(row.needed)], ["reports", count("accepted")]);
   const head = make("tr", {}, ...columns.map(([name]) => make("th", { scope: "col", class: "number" }, name)));

@@ -1,3 +1,1 @@
 """The report page of one or several runs, and the page of ``look``. Their HTML and style are in ``templates/``."""
-
-from __future__ import annotations

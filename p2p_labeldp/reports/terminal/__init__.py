@@ -1,3 +1,1 @@
 """Tables that commands print."""
-
-from __future__ import annotations

@@ -50,9 +50,9 @@ def the_round(*, mates=range(PEERS), labels=(0,) * PEERS, about="", cluster_of=l
         )
     yield from (Listed(peer=peer, at=10.0, cluster=peer % 2) for peer in range(PEERS))
     yield from (Committed(peer=peer, at=11.0, cluster=peer % 2, size=3) for peer in range(PEERS))
-    for peer, mate in zip(range(PEERS), mates, strict=True):
-        yield Asked(peer=peer, at=12.0, mate=mate)
-        yield Answered(peer=mate, at=12.5, asker=peer)
+    for peer, member in zip(range(PEERS), mates, strict=True):
+        yield Asked(peer=peer, at=12.0, mate=member)
+        yield Answered(peer=member, at=12.5, asker=peer)
     yield from (Held(peer=peer, at=13.0) for peer in range(PEERS))
     yield from (Ready(peer=peer, at=20.0, holding=True) for peer in range(PEERS))
     yield Rejected(peer=0, at=21.0, about=about)
@@ -70,20 +70,20 @@ def begun(kind=Kind.STUDY, peers=PEERS):
     return board
 
 
-def told(facts, kind=Kind.STUDY, peers=PEERS):
+def told(recorded, kind=Kind.STUDY, peers=PEERS):
     """Returns a board that received each event in time. The clock is 100 when the round opens."""
     board = begun(kind, peers)
-    for fact in facts:
-        board.hear(fact, 100.0 + fact.at)
+    for event in recorded:
+        board.hear(event, 100.0 + event.at)
     return board
 
 
-def feed(facts, kind, *, peers=PEERS):
+def feed(recorded, kind, *, peers=PEERS):
     """Returns everything that a viewer gets if it is updated after each event."""
     board, seen, sent = begun(kind, peers), 0, []
-    for fact in facts:
-        board.hear(fact, 100.0 + fact.at)
-        changes = board.since(seen, 100.0 + fact.at)
+    for event in recorded:
+        board.hear(event, 100.0 + event.at)
+        changes = board.since(seen, 100.0 + event.at)
         seen = changes.version
         if changes.cells:
             sent.append(msgspec.json.encode(changes))
@@ -96,11 +96,11 @@ def cells(board, now=135.0):
 
 @pytest.mark.parametrize("kind", [Kind.PRIVATE, Kind.LEARNER])
 def test_only_seeded_runs_send_label_requests(kind):
-    without = [fact for fact in the_round() if not isinstance(fact, Asked | Answered)]
+    without = [event for event in the_round() if not isinstance(event, Asked | Answered)]
     assert feed(the_round(), kind) == feed(the_round(mates=PERMUTED), kind) == feed(without, kind)
     assert not any("peer/" in name for name in cells(told(the_round(), kind)))
-    study = feed(the_round(), Kind.STUDY)  # the control: the events have it, and the search finds it
-    assert study != feed(the_round(mates=PERMUTED), Kind.STUDY)
+    local = feed(the_round(), Kind.STUDY)  # the control: the events have it, and the search finds it
+    assert local != feed(the_round(mates=PERMUTED), Kind.STUDY)
     assert cells(told(the_round(mates=PERMUTED)))["peer/0"] == [0, "accepted", 1, True]
 
 
@@ -192,8 +192,8 @@ def test_a_restarted_peer_counts_once():
 
 def test_a_late_viewer_gets_the_same_cells_as_an_early_one():
     board, held, seen = begun(), {}, 0
-    for fact in the_round():
-        board.hear(fact, 100.0 + fact.at)
+    for event in the_round():
+        board.hear(event, 100.0 + event.at)
         changes = board.since(seen, 135.0)
         seen = changes.version
         held.update(msgspec.json.decode(msgspec.json.encode(changes.cells)))

@@ -7,7 +7,7 @@ from itertools import pairwise
 
 import numpy as np
 import pytest
-from reports.runs import IDS, PRIVATE, changed, cluster, facts, kept, view
+from reports.runs import IDS, PRIVATE, changed, cluster, kept, round_events, view
 
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.events import Accepted, Opened, Rejected, Signed
@@ -201,13 +201,13 @@ def test_each_warning_appears_exactly_under_its_condition(code):
 
 
 def test_the_page_of_a_deployment_does_not_depend_on_labels_or_label_requests():
-    one = rendered(kept(happened=facts(IDS, [0] * 6)))
-    other = rendered(kept(happened=facts(IDS[::-1], [1] * 6)))
+    one = rendered(kept(happened=round_events(IDS, [0] * 6)))
+    other = rendered(kept(happened=round_events(IDS[::-1], [1] * 6)))
     assert one == other
-    fewer = [fact for fact in facts(IDS, [0] * 6) if not isinstance(fact, Rejected)]
+    fewer = [event for event in round_events(IDS, [0] * 6) if not isinstance(event, Rejected)]
     assert rendered(kept(happened=fewer)) != one  # the control: other events change the page
     reports = [ReportedLabel(peer=IDS[0], cluster=0, label=1)]
-    assert rendered(kept(changed(reports=reports), happened=facts(IDS, [0] * 6))) == one
+    assert rendered(kept(changed(reports=reports), happened=round_events(IDS, [0] * 6))) == one
 
 
 def test_the_page_of_a_deployment_names_no_peer():
@@ -223,7 +223,7 @@ def test_the_page_says_that_held_out_labels_are_not_protected():
 
 
 def test_phases_match_the_events():
-    phases = [(phase.name, phase.begin, phase.end) for phase in add_up(facts(IDS, [0] * 6)).phases]
+    phases = [(phase.name, phase.begin, phase.end) for phase in add_up(round_events(IDS, [0] * 6)).phases]
     assert phases == [
         ("join", 0.0, 5.0),
         ("exchange", 5.0, 8.0),
@@ -233,7 +233,7 @@ def test_phases_match_the_events():
 
 
 def test_a_deployed_learner_has_fewer_phases():
-    seen = [fact for fact in facts(IDS, [0] * 6) if isinstance(fact, Opened | Signed | Accepted)]
+    seen = [event for event in round_events(IDS, [0] * 6) if isinstance(event, Opened | Signed | Accepted)]
     assert [phase.name for phase in add_up(seen).phases] == ["join", "exchange and closing", "reports"]
     assert add_up([Accepted(peer=0, cluster=0, label=1)]).phases == []  # the population engine
 

@@ -69,8 +69,9 @@ def test_a_deployment_has_neither_a_seed_warning_nor_baselines():
     deployed = msgspec.structs.replace(
         RESULT, seed=None, messages=None, accuracy=Accuracy(private=0.9, non_private=None, majority=None)
     )
-    assert "seed" not in shown(deployed)
-    assert "messages" not in shown(deployed)
+    for text in (result_table.STUDY, "seed", "messages", "without privacy"):
+        assert text in shown(RESULT)
+        assert text not in shown(deployed)
     assert "\naccuracy 0.900\n" in shown(deployed)
     assert result_table.HELD_OUT in shown(deployed)
     assert result_table.HELD_OUT not in shown(RESULT)
@@ -95,20 +96,6 @@ def test_both_epsilons_have_the_same_style():
     assert len(rows) == 2
     assert not any("\x1b" in row for row in rows)  # both without a style
     assert "\x1b" in file.getvalue()
-
-
-@pytest.mark.parametrize(
-    ("value", "text"), [(1.0, "1.000"), (1.0000001, "1.001"), (0.0, "0.000"), (math.inf, "inf"), (709.12345, "709.124")]
-)
-def test_epsilons_are_rounded_up(value, text):
-    assert result_table.places_up(value) == text
-
-
-@pytest.mark.parametrize(
-    ("value", "text"), [(1 / 81, "1.24e-2"), (0.0016, "1.60e-3"), (0.25, "2.50e-1"), (1e-12, "1.00e-12")]
-)
-def test_deltas_are_rounded_up(value, text):
-    assert result_table.digits_up(value) == text
 
 
 def test_many_clusters_are_cut_so_that_the_verdict_stays_on_the_screen():

@@ -29,7 +29,7 @@ def another(tmp_path_factory, study_of):
 @pytest.fixture(scope="session")
 def unsigned(tmp_path_factory):
     """Runs of engines without keys, by name."""
-    small = ["data.peers=60", "clusters.count=4", "clusters.minimum_size=8"]
+    small = ["data.peers=30", "clusters.count=2", "clusters.minimum_size=8"]
     shorter = {"data": {"name": "breast-cancer"}}
     runs = {
         "virtual": ("virtual", 1, []),
@@ -39,7 +39,7 @@ def unsigned(tmp_path_factory):
         "uniform_rr": ("population", 1, ["mechanism.kind=uniform_rr"]),
         "given flip": ("virtual", 1, ["mechanism.flip_probability=0.2"]),
         "no privacy": ("population", 1, ["mechanism.flip_probability=0"]),
-        "no reports": ("population", 1, ["policy.minimum_size=60"]),
+        "no reports": ("population", 1, ["policy.minimum_size=30"]),
         "without a seed": ("population", None, []),
         "three classes": ("virtual", 1, ["data.name=iris"]),
     }

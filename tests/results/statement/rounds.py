@@ -26,12 +26,12 @@ CONFIG = config.from_mapping({"data": {"name": "digits"}, "mechanism": {"flip_pr
 def play(study_of, *, engine=Engine.PROCESSES, nonce=bytes(16), lost=(), sizes=(5, 8)):
     """Runs 13 peers in two clusters without a seed. The peers in ``lost`` stop after 20 s."""
     deployed = engine is Engine.DEPLOYMENT
-    study = study_of(seed=3, sizes=sizes, study=not deployed, minimum_size=3)
+    local = study_of(seed=3, sizes=sizes, study=not deployed, minimum_size=3)
 
     def own(_ordinal, party):
         return dataclasses.replace(party, ordinal=0, study=False) if deployed else party
 
-    scene = Scene(study, ring=Keys, nonce=nonce, own=own)
+    scene = Scene(local, ring=Keys, nonce=nonce, own=own)
     for ordinal in lost:
         scene.network.at(20.0, partial(scene.network.remove, scene.ids[ordinal]))
     scene.play()
@@ -41,15 +41,15 @@ def play(study_of, *, engine=Engine.PROCESSES, nonce=bytes(16), lost=(), sizes=(
 def kept_of(scene, engine):
     """Returns the run that ``experiment`` would create from the round."""
     found = collected(scene.collector)
-    facts = scene.network.facts
+    recorded = scene.network.facts
     members = sum(roster.size for roster in found.rosters)
     if engine is Engine.DEPLOYMENT:
-        facts = [fact for fact in facts if fact.peer == "learner" or isinstance(fact, Listed | Accepted)]
+        recorded = [event for event in recorded if event.peer == "learner" or isinstance(event, Listed | Accepted)]
         counts = {"reported": len(found.reports), "unreachable": members - len(found.reports)}
         outcomes = {name: count for name, count in counts.items() if count}
     else:
-        facts = list(_shareable(facts))
-        outcomes = count_outcomes(facts, len(scene.study))
+        recorded = list(_shareable(recorded))
+        outcomes = count_outcomes(recorded, len(scene.study))
     noisy = NoisyReports(
         peers=[report.peer for report in found.reports],
         clusters=np.array([report.cluster for report in found.reports], dtype=np.int64),
@@ -77,7 +77,7 @@ def kept_of(scene, engine):
         evidence=evidence_of(scene.collector),
         keys=scene.collector._keys,
     )
-    return Run(result=result, facts=facts, noisy=noisy, config=CONFIG, basis=basis)
+    return Run(result=result, facts=recorded, noisy=noisy, config=CONFIG, basis=basis)
 
 
 def write(run, path):

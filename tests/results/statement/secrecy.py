@@ -25,11 +25,11 @@ def told(directory, ids, classes):
     if "columns.json" in files:  # it lists all classes, which are public
         files["columns.json"] = json.dumps(json.loads(files["columns.json"]) | {"classes": []}).encode()
     for line in files["facts.jsonl"].splitlines():
-        fact = events.decode(line)
+        event = events.decode(line)
         named = [one for one in ids if one[:SHORT_ID].encode() in line]
-        if not isinstance(fact, OF_THE_LEARNER) or len(named) > 1:
-            found.append(f"facts.jsonl: {type(fact).__name__}")
-        if isinstance(fact, Exchanged) and fact.peer != "learner":
+        if not isinstance(event, OF_THE_LEARNER) or len(named) > 1:
+            found.append(f"facts.jsonl: {type(event).__name__}")
+        if isinstance(event, Exchanged) and event.peer != "learner":
             found.append("facts.jsonl: an exchange of peers")
     for name in set(files) & {*NAMELESS, *MODEL}:
         found += [f"{name}: a peer" for one in ids if one[:SHORT_ID].encode() in files[name]]

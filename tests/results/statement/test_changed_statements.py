@@ -1,5 +1,6 @@
 """A changed statement, or one with another signer, fails. The unchanged statement is the control."""
 
+import functools
 import json
 import math
 import shutil
@@ -13,7 +14,7 @@ from p2p_labeldp import config
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import round_guarantees
-from p2p_labeldp.results.statement import Engine, Status, content, recalculation, verify
+from p2p_labeldp.results.statement import Engine, Status, content, directory_checks, recalculation, verify
 
 
 def leaves(value, path=()):
@@ -45,7 +46,13 @@ def put(document, path, value):
     document[path[-1]] = value
 
 
-def test_each_changed_field_fails(one):
+@pytest.fixture
+def read_once(monkeypatch):
+    """Parses the other files of a run only once, for tests that change nothing but its statement."""
+    monkeypatch.setattr(directory_checks, "read", functools.cache(directory_checks.read))
+
+
+def test_each_changed_field_fails(one, read_once):
     _, _, directory = one
     count = 0
     for path, value in leaves(document(directory)):
@@ -60,7 +67,7 @@ def test_each_changed_field_fails(one):
     assert not refused(directory)
 
 
-def test_each_changed_field_fails_even_if_the_learner_signs_it(one):
+def test_each_changed_field_fails_even_if_the_learner_signs_it(one, read_once):
     """The other files reveal the change, because a malicious learner can sign any statement."""
     scene, _, directory = one
     keys = scene.collector._keys
@@ -82,7 +89,7 @@ def test_each_changed_field_fails_even_if_the_learner_signs_it(one):
 
 
 @pytest.mark.parametrize("name", ["virtual", "population", "cluster_rr", "without a seed"])
-def test_each_changed_field_of_an_unsigned_statement_fails(unsigned, tmp_path, name):
+def test_each_changed_field_of_an_unsigned_statement_fails(unsigned, tmp_path, name, read_once):
     directory = shutil.copytree(unsigned / name, tmp_path / "one")
     unnoticed = []
     for path, value in leaves(document(directory)):
@@ -174,8 +181,8 @@ def test_an_epsilon_above_the_target_fails():
             "receipts": [],
         }
     )
-    terms = stated.terms()
-    [found] = round_guarantees.of_clusters([CollectedRoster(0, 10, 0.1, 0.01, 10)], terms, 2)
+    parameters = stated.terms()
+    [found] = round_guarantees.of_clusters([CollectedRoster(0, 10, 0.1, 0.01, 10)], parameters, 2)
     cluster = msgspec.structs.replace(stated.clusters[0], epsilon=found.epsilon, local_epsilon=found.local_epsilon)
     honest = msgspec.structs.replace(stated, clusters=[cluster])
     texts = {check.name: check.text for check in recalculation.checks(honest) if check.status is Status.FAILED}

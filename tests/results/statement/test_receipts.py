@@ -42,14 +42,14 @@ def exchanged(own, one, other):
 def test_each_receipt_is_checked(kept, another, tmp_path):
     scene, run, untouched = kept[Engine.PROCESSES]
     keys = scene.collector._keys
-    mates = [fact.peer for fact in run.facts if isinstance(fact, Listed)][:2]
+    members = [event.peer for event in run.facts if isinstance(event, Listed)][:2]
     elsewhere = evidence_checks.from_file((another[1] / "evidence.json").read_bytes()).receipts
     cases = {
         "": lambda own: own,
         "belongs to another round": lambda own: [(own[0][0], dict(elsewhere)[own[0][0]]), *own[1:]],
         "12 peers have a receipt, but 13": lambda own: own[1:],
         "13 peers have a receipt, but 13": lambda own: [*own, own[0]],
-        "belongs to another peer": lambda own: exchanged(own, *mates),
+        "belongs to another peer": lambda own: exchanged(own, *members),
         "signature does not verify": lambda own: [(own[0][0], altered(own[0][1])), *own[1:]],
         "not by the learner": lambda own: [(own[0][0], OTHER.sign("receipt", own[0][1][97:])), *own[1:]],
     }
@@ -98,9 +98,11 @@ def test_a_false_size_fails_with_rosters_and_is_not_checked_without(one):
     scene, _, directory = one
     own = receipt_of(scene, directory, 0)
     honest = content.from_file((directory / "guarantee.json").read_bytes()).statement
-    terms, classes = honest.terms(), honest.num_classes
-    rosters = [recalculation._roster(msgspec.structs.replace(cluster, size=200), terms) for cluster in honest.clusters]
-    found = round_guarantees.of_clusters(rosters, terms, classes)
+    settings, classes = honest.terms(), honest.num_classes
+    rosters = [
+        recalculation._roster(msgspec.structs.replace(cluster, size=200), settings) for cluster in honest.clusters
+    ]
+    found = round_guarantees.of_clusters(rosters, settings, classes)
     clusters = [
         msgspec.structs.replace(
             cluster,
@@ -112,7 +114,7 @@ def test_a_false_size_fails_with_rosters_and_is_not_checked_without(one):
         )
         for cluster, roster, new in zip(honest.clusters, rosters, found, strict=True)
     ]
-    views = round_guarantees.of_views(rosters, found, terms, classes)
+    views = round_guarantees.of_views(rosters, found, settings, classes)
     sign(msgspec.structs.replace(honest, clusters=clusters, views=views), directory, scene.collector._keys)
     assert {"sizes", "rosters"} <= why_not(directory, receipt=own)
     alone = verify(directory / "guarantee.json", receipt=own)
@@ -145,7 +147,7 @@ def test_a_peer_detects_that_its_report_was_left_out(kept, tmp_path):
     scene, run, _ = kept[Engine.DEPLOYMENT]
     evidence = run.basis.evidence
     gone = evidence.receipts[0][0]
-    told = [fact for fact in run.facts if not (isinstance(fact, Accepted) and fact.peer == gone)]
+    told = [event for event in run.facts if not (isinstance(event, Accepted) and event.peer == gone)]
     noisy = run.noisy
     rest = [place for place, peer in enumerate(noisy.peers) if peer != gone]
     lie = replace(

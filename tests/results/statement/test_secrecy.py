@@ -37,13 +37,13 @@ def test_saved_files_reveal_no_label_request(round_of_peers, directory):
 
 def test_a_report_has_the_flipped_label_of_the_selected_member(round_of_peers):
     scene, run = round_of_peers
-    accepted = {fact.peer: fact.label for fact in run.facts if isinstance(fact, Accepted)}
+    accepted = {event.peer: event.label for event in run.facts if isinstance(event, Accepted)}
     ordinals = {one: ordinal for ordinal, one in enumerate(ids(scene))}
     flipped = {one: scene.peers[ordinal].ledger.flipped(str(ordinal)) for one, ordinal in ordinals.items()}
     raw = {one: scene.peers[ordinal].example.label for one, ordinal in ordinals.items()}
-    mates = scene.mates()
-    assert accepted == {one: flipped[mates[one]] for one in ordinals}
-    assert accepted != {one: raw[mates[one]] for one in ordinals}
+    members = scene.mates()
+    assert accepted == {one: flipped[members[one]] for one in ordinals}
+    assert accepted != {one: raw[members[one]] for one in ordinals}
     assert accepted != raw
     assert accepted != flipped
 
@@ -61,9 +61,9 @@ def test_the_search_finds_a_label_request_if_there_is_one(round_of_peers, direct
         shutil.rmtree(place)
         return found
 
-    for fact in scene.network.facts:
-        if isinstance(fact, events.Asked | events.Answered):
-            assert leaking("facts.jsonl", events.encode(fact).decode() + "\n")
+    for event in scene.network.facts:
+        if isinstance(event, events.Asked | events.Answered):
+            assert leaking("facts.jsonl", events.encode(event).decode() + "\n")
             break
     exchange = next(one for one in scene.network.facts if isinstance(one, events.Exchanged) and one.peer != "learner")
     assert "facts.jsonl: an exchange of peers" in leaking("facts.jsonl", events.encode(exchange).decode() + "\n")

@@ -79,11 +79,11 @@ def edit(directory, change):
     """Changes the events and their digest, and has the learner sign the statement."""
     path = directory / "facts.jsonl"
     told = change([events.decode(line) for line in path.read_bytes().splitlines()])
-    path.write_bytes(b"".join(events.encode(fact) + b"\n" for fact in told))
+    path.write_bytes(b"".join(events.encode(event) + b"\n" for event in told))
 
 
 def first(told, kind):
-    return next(place for place, fact in enumerate(told) if isinstance(fact, kind))
+    return next(place for place, event in enumerate(told) if isinstance(event, kind))
 
 
 def dropped(told, kind):
