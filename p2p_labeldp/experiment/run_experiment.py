@@ -34,13 +34,10 @@ _VERSIONED = ("numpy", "scipy", "scikit-learn", "networkx", "msgspec", "cryptogr
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Run:
-    """A finished experiment.
+    """A finished experiment: its result, noisy reports and configuration, and all else that is saved or shown.
 
     Args:
-        result: The summary.
         facts: All events; they can be read more than once.
-        noisy: The reports.
-        config: The configuration.
         basis: Rosters, keys and other data that are needed to write ``guarantee.json``.
         model: Fitted to ``noisy``; None if there are no reports.
         yardsticks: Computes the non-private and the majority-class accuracy; None without true labels or held-out rows.

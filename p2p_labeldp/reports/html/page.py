@@ -8,15 +8,61 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from p2p_labeldp.reports.html import markup, run_comparison, sections
+from p2p_labeldp.mechanisms import kinds
+from p2p_labeldp.reports import result_warnings, summary
+from p2p_labeldp.reports.html import figures, markup, sections
 from p2p_labeldp.reports.plots import Band
+from p2p_labeldp.results.result import Accuracy
 from p2p_labeldp.results.saved_run import SavedRun
+
+TRUSTED = {key: kind.trusted for key, kind in kinds.table().items()} | {
+    "permute": "nobody; a shuffler has the changed labels",
+}
+"""The party that sees the true labels, by mechanism."""
 
 
 def render(runs: Sequence[SavedRun], measured: Sequence[Sequence[Band]]) -> str:
     """Returns the HTML report of the runs. ``measured`` has, for each run, the epsilons that ``measure`` saved."""
     title = "Label privacy report: " + ", ".join(run.name for run in runs)
-    parts = [run_comparison.comparison(runs)] if len(runs) > 1 else []
+    parts = [comparison(runs)] if len(runs) > 1 else []
     for number, (run, bands) in enumerate(zip(runs, measured, strict=True), start=1):
         parts.append(sections.section(run, f"r{number}", bands, headed=len(runs) > 1))
     return markup.filled("report.html", title=title, sections=parts)
+
+
+def comparison(runs: Sequence[SavedRun]) -> str:
+    """Returns a table with one column for each run, and a figure of their accuracies."""
+    guarantees: dict[str, list[str]] = {}  # by the name of the adversary, since one view can mean several
+    for column, run in enumerate(runs):
+        for one in summary.protections(run.result):
+            stated = f"{markup.epsilon(one.guarantee.epsilon)} at δ {markup.delta(one.guarantee.delta)}"
+            stated += f" ({run.result.claim})" if run.result.claim else ""
+            guarantees.setdefault(one.adversary, ["-"] * len(runs))[column] = stated
+    sizes = [[cluster.size for cluster in run.result.clusters] for run in runs]
+    aucs = [dict(summary.risk_lines(run.result)).get("AUC", "-") for run in runs]
+    rows = [
+        ("Model", *("-" if run.result.verdict is None else run.result.verdict.usefulness.value for run in runs)),
+        *([("AUC", *aucs)] if set(aucs) != {"-"} else []),
+        ("Accuracy", *(_shown(run.result.accuracy) for run in runs)),
+        ("Known seed (not private)", *("yes" if run.result.study else "no" for run in runs)),
+        *((f"ε, {adversary}", *stated) for adversary, stated in guarantees.items()),
+        ("Data", *(run.data for run in runs)),
+        ("Mechanism", *(run.mechanism.replace("_", " ") for run in runs)),
+        ("Trusted with true labels", *(TRUSTED.get(run.mechanism, "not known") for run in runs)),
+        ("Participants", *(f"{run.result.peers:,}" for run in runs)),
+        ("Reported", *(f"{run.result.outcomes.get('reported', 0):,}" for run in runs)),
+        ("Clusters", *(f"{len(of):,}" for of in sizes)),
+        ("Smallest cluster", *(f"{min(of):,}" if of else "-" for of in sizes)),
+        ("Label changed", *(sections.flips(run.result.clusters).split(",")[0] for run in runs)),
+        ("Warnings", *(str(len(result_warnings.due(run.result))) for run in runs)),
+    ]
+    dots = [
+        figures.dot(run.name, run.result.accuracy.private, run.result.accuracy.held_out)
+        for run in runs
+        if run.result.accuracy.private is not None
+    ]
+    return markup.filled("comparison.html", runs=runs, rows=rows, figure=figures.accuracies(dots) if dots else "")
+
+
+def _shown(accuracy: Accuracy) -> str:
+    return "-" if accuracy.private is None else figures.dot("", accuracy.private, accuracy.held_out).text

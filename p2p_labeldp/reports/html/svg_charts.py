@@ -39,14 +39,9 @@ class Series:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Row:
-    """One row of a chart: a bar, or a dot with an interval.
+    """One row of a chart: a bar from ``start`` to ``value``, or a dot at ``value`` with its ``interval``.
 
-    Args:
-        name: Text on the left.
-        value: End of the bar, or position of the dot.
-        text: Text on the right.
-        start: Start of the bar.
-        interval: Ends of the interval around a dot, if there is one.
+    The name stands on the left, and the text on the right.
     """
 
     name: str

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from p2p_labeldp.config import written
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
 from p2p_labeldp.results import central_mechanisms, masked_rounds, saved_model
@@ -84,10 +84,8 @@ def further_files(statement: Statement, directory: Path) -> Iterator[Check]:
     Raises:
         ConfigurationError: The directory cannot be listed.
     """
-    try:
+    with refusing_path(directory, "listed", field="DIR"):
         names = {path.name for path in directory.iterdir()}
-    except OSError as exc:
-        raise ConfigurationError(f"{str(directory)!r} cannot be listed: {exc.strerror}", field="DIR") from exc
     present = [name for name in _MODEL_FILES if name in names]
     if present or statement.model:
         yield _model(statement, directory, present)
