@@ -55,11 +55,7 @@ class InUse(ConfigurationError):
 def renaming_field(words: Mapping[str, str]) -> Iterator[None]:
     """Renames the field in configuration errors raised inside the block, such as a key to a command-line option.
 
-    Args:
-        words: New name of each field. Errors about other fields stay unchanged.
-
-    Raises:
-        ConfigurationError: The error with the new name.
+    ``words`` has the new name of each field. Errors about other fields stay unchanged.
     """
     try:
         yield
@@ -132,11 +128,6 @@ class AuthenticationFailed(RemoteProtocolError):
         self.detail = detail
 
 
-def cause(error: Exception) -> str:
-    """Returns the text of an error for the local log. It says why an authentication failed, so it must not be sent."""
-    return getattr(error, "detail", "") or str(error)
-
-
 class ReplayedMessage(RemoteProtocolError):
     """The message repeats a nonce that has not expired yet."""
 
@@ -155,6 +146,11 @@ class PeerUnreachable(TransportError):
 
 class DeadlineExceeded(TransportError):
     """The answer did not arrive before the deadline."""
+
+
+def cause(error: Exception) -> str:
+    """Returns the text of an error for the local log. It says why an authentication failed, so it must not be sent."""
+    return getattr(error, "detail", "") or str(error)
 
 
 def check_number(

@@ -19,15 +19,7 @@ from p2p_labeldp.accounting import multiclass, planning, shuffle
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.planning import RosterPlan
-from p2p_labeldp.accounting.views import (
-    LOCAL_METHOD,
-    MATES_METHOD,
-    PERMUTE,
-    roster_method,
-    roster_views,
-    views,
-    worst_of_clusters,
-)
+from p2p_labeldp.accounting.views import PERMUTE, all_views, roster_method, roster_views, views, worst_of_clusters
 from p2p_labeldp.config import Config
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
@@ -248,9 +240,7 @@ def _roster_views(plan: RosterPlan, epsilon: float, late_members: bool) -> list[
 def _all_views(plan: RosterPlan, epsilon: float, with_one: Guarantee) -> list[Guarantee]:
     local = randomized_response.local_epsilon(plan.flip_probability, plan.num_classes)
     alone = Guarantee(view="learner", epsilon=epsilon, delta=plan.delta, method=roster_method(plan))
-    everyone = Guarantee(view="learner+all", epsilon=local, delta=0.0, method=LOCAL_METHOD)
-    members = Guarantee(view="mates", epsilon=0.0, delta=0.0, method=MATES_METHOD)
-    return [alone, with_one, everyone, members]
+    return all_views(alone, [with_one], local)
 
 
 def _tried_with_one_member(plan: RosterPlan, alone: float, late_members: bool) -> Guarantee:
