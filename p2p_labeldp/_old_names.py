@@ -341,6 +341,10 @@ DEFINITIONS = {
     "network.peer_setup": {"Party": ":PeerSetup", "of_study": "engines.interface"},
     "network.peers": {"Watcher": ":HostWatcher"},
     "protocol.address": {"Traffic": "network.http.client:TrafficCount", "Where": ":Address"},
+    "protocol.gossip.dissemination": {
+        **dict.fromkeys(("ALARM", "BUSY_TIMES", "FIRST_TICK_PERIODS", "JITTER"), "protocol.gossip.pace"),
+        **dict.fromkeys(("LAST_PERIODS", "SLOWEST", "TICKS_A_PHASE", "slow_until"), "protocol.gossip.pace"),
+    },
     "protocol.gossip.other_clusters": {"Strangers": ":OtherClusters"},
     "protocol.gossip.ready_records": {"Closing": ":ReadyRecords"},
     "protocol.learner.collector": {"State": ":CollectorState"},

@@ -353,4 +353,4 @@ def decode(line: bytes) -> AnyFact:
 def transcript(facts: Iterable[Event]) -> list[bytes]:
     """Returns the requests, answers, accepted reports and outcomes, sorted and without times. Two rounds are the same
     if these are equal."""
-    return sorted({encode(msgspec.structs.replace(f, at=0.0)) for f in facts if isinstance(f, TRANSCRIPT)})
+    return sorted({encode(msgspec.structs.replace(one, at=0.0)) for one in facts if isinstance(one, TRANSCRIPT)})

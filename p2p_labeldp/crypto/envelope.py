@@ -37,13 +37,7 @@ _verified: OrderedDict[bytes, bytes] = OrderedDict()  # SHA-256 of kind and enve
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Signed:
-    """Content of an envelope with a verified signature.
-
-    Args:
-        public: The signer's key, 32 bytes.
-        peer_id: The signer's id, derived from the key.
-        payload: The signed data, not decoded yet.
-    """
+    """Content of a verified envelope: the signer's public key and id, and the signed data, not decoded yet."""
 
     public: bytes
     peer_id: bytes

@@ -1,17 +1,10 @@
 """Signs and verifies HTTP requests and responses (RFC 9421, ed25519) with a Content-Digest (RFC 9530, sha-256).
 
-Only one fixed profile is supported. A request's signature covers exactly
-
-    "@method" "@authority" "@path" "content-digest" "content-type" "p2p-recipient"
-
-with the parameters created, expires, nonce, keyid, alg and tag, in this order. The signature of a response, also of an
-error, covers exactly
-
-    "@status" "content-digest" "content-type" "p2p-recipient" "signature";req;key="sig1"
-
-with created, keyid, alg and tag. ``p2p-recipient`` is the recipient's id in hex. ``keyid`` is the signer's public key
-in hex, from which its id derives. The last component is the request's own signature, which covers a new nonce. So a
-response fits only one request and cannot be an old one.
+Only one fixed profile is supported. A request's signature covers exactly ``REQUEST_COMPONENTS``, with the parameters
+created, expires, nonce, keyid, alg and tag, in this order. The signature of a response, also of an error, covers
+exactly ``RESPONSE_COMPONENTS``, with created, keyid, alg and tag. Its last component is the request's own signature,
+which covers a new nonce. So a response fits only one request and cannot be an old one. ``p2p-recipient`` is the
+recipient's id in hex. ``keyid`` is the signer's public key in hex, from which its id derives.
 
 Any other list, order, parameter, algorithm or spelling is refused, so the verifier never has to interpret a message.
 General libraries take ten times as long and leave the list of components to the caller. The signed bytes are the same.
@@ -95,8 +88,6 @@ class VerifiedRequest:
     """Sender of a request, and the data that binds the response to it.
 
     Args:
-        public: The sender's key, 32 bytes.
-        peer_id: The sender's id, derived from the key.
         nonce: 16 bytes, unique among the sender's requests. The caller has to check that.
         created: Time of signing by the sender's clock, Unix seconds.
         expires: Time at which the signature expires by the sender's clock, Unix seconds.
@@ -128,10 +119,8 @@ def content_digest(body: bytes) -> str:
 def signature_base(components: Sequence[str], values: Sequence[str], params: str) -> bytes:
     """Returns the bytes to sign (RFC 9421, section 2.5).
 
-    Args:
-        components: Serialized component identifiers.
-        values: Their values, in the same order.
-        params: Serialized ``@signature-params``.
+    ``components`` are the serialized identifiers of the ``values``, and ``params`` is the serialized
+    ``@signature-params``.
 
     Raises:
         AuthenticationFailed: A value is not printable ASCII. A line break in a value could look like another component.
@@ -159,14 +148,10 @@ def sign_request(
     """Signs a request and returns its header fields ``FIELDS``.
 
     Args:
-        key: The sender's key.
         method: HTTP method, in upper case.
         authority: Host in lower case, with the port unless it is the scheme's default. It equals the ``Host`` field.
         path: Path without a query, because the signature would not cover a query.
-        content_type: Type of the body.
-        body: Body as it is sent.
         recipient: Id of the peer that gets the request.
-        now: Current time, Unix seconds.
         nonce: 16 random bytes.
     """
     assert len(nonce) == NONCE_BYTES
@@ -217,15 +202,7 @@ def verify_request(
 ) -> VerifiedRequest:
     """Verifies a request and returns its sender.
 
-    Args:
-        headers: Header fields by lower-case name.
-        method: HTTP method as received.
-        authority: The ``Host`` field as received.
-        path: Path as received.
-        body: Body as received.
-        recipient: Id of the peer that received the request.
-        now: Current time, Unix seconds.
-        allowed_skew_seconds: Allowed difference between the two clocks.
+    ``authority`` is the ``Host`` field as received, and ``recipient`` the id of the peer that received the request.
 
     Raises:
         ClockSkew: The signature is valid, but the time is not accepted.

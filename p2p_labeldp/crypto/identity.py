@@ -31,9 +31,6 @@ def derive_seed(secret: bytes, purpose: str) -> bytes:
 
     This is HKDF-Expand with SHA-256 for one block (RFC 5869, section 2.3). HKDF-Extract is only needed for secrets that
     are not uniform.
-
-    Raises:
-        ConfigurationError: ``secret`` does not have 32 bytes.
     """
     if len(secret) != SEED_BYTES:
         raise ConfigurationError(f"{len(secret)} bytes given; {SEED_BYTES} are needed", field="secret")
@@ -41,14 +38,7 @@ def derive_seed(secret: bytes, purpose: str) -> bytes:
 
 
 class SigningKey:
-    """An Ed25519 private key.
-
-    Args:
-        seed: The private key of RFC 8032, 32 bytes.
-
-    Raises:
-        ConfigurationError: ``seed`` does not have 32 bytes.
-    """
+    """An Ed25519 private key. ``seed`` is the private key of RFC 8032, 32 bytes."""
 
     __slots__ = ("_private", "peer_id", "public")
 

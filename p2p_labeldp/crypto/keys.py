@@ -22,45 +22,31 @@ class KeyRing(Protocol):
     @property
     def peer_id(self) -> bytes:
         """Id of the peer, 32 bytes."""
-        ...
 
     @property
     def public(self) -> bytes:
         """Public signing key, 32 bytes. ``peer_id`` derives from it."""
-        ...
 
     @property
     def sealing_public(self) -> bytes:
         """Public encryption key, 32 bytes. Others encrypt data for this peer with it."""
-        ...
 
     def sign(self, kind: str, payload: bytes) -> bytes:
         """Returns a signed envelope of ``payload`` (``envelope.sign``)."""
-        ...
 
     @staticmethod
     def verify(kind: str, data: bytes, *, max_bytes: int = MAX_ENVELOPE_BYTES) -> Signed:
         """Verifies an envelope and returns its content (``envelope.open``). Any peer's keys give the same result."""
-        ...
 
     def seal(self, public: bytes, plaintext: bytes, *, info: bytes) -> bytes:
         """Encrypts data for the owner of ``public`` (``sealing.seal``)."""
-        ...
 
     def open(self, box: bytes, *, info: bytes) -> bytes:
         """Decrypts data that was encrypted with ``sealing_public`` (``SealingKey.open``)."""
-        ...
 
 
 class Keys:
-    """Real keys of one peer, all derived from one secret. Each one is computed when it is first used.
-
-    Args:
-        secret: 32 uniformly random bytes.
-
-    Raises:
-        ConfigurationError: ``secret`` does not have 32 bytes.
-    """
+    """Real keys of one peer, all derived from 32 uniformly random bytes. Each one is computed when it is first used."""
 
     def __init__(self, secret: bytes) -> None:
         if len(secret) != SEED_BYTES:

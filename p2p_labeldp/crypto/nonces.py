@@ -44,10 +44,8 @@ class NonceCache:
     def accept(self, public: bytes, nonce: bytes, *, now: float) -> None:
         """Records a request's nonce, or rejects the request as a replay.
 
-        Args:
-            public: Key of the request's sender. Verify the request first; otherwise anyone could fill the cache.
-            nonce: Nonce of the request.
-            now: Time at which the request was verified, Unix seconds.
+        Verify the request first; otherwise anyone could fill the cache. ``public`` is its sender's key, and ``now`` the
+        time of the verification, in Unix seconds.
 
         Raises:
             ReplayedMessage: This sender has used the nonce before.

@@ -28,14 +28,7 @@ Vector = npt.NDArray[np.uint32]
 
 
 class PairKey:
-    """X25519 private key with which a member agrees on a shared secret with each other member.
-
-    Args:
-        secret: 32 uniformly random bytes.
-
-    Raises:
-        ConfigurationError: ``secret`` does not have 32 bytes.
-    """
+    """X25519 private key of 32 uniformly random bytes, with which a member agrees on a secret with each other one."""
 
     __slots__ = ("_private", "public")
 

@@ -34,14 +34,7 @@ def box_info(purpose: str, *parts: bytes) -> bytes:
 
 
 class SealingKey:
-    """An X25519 private key.
-
-    Args:
-        seed: 32 uniformly random bytes, the scalar of RFC 7748 (clamped when it is used).
-
-    Raises:
-        ConfigurationError: ``seed`` does not have 32 bytes.
-    """
+    """An X25519 private key. ``seed`` is the scalar of RFC 7748 before clamping: 32 uniformly random bytes."""
 
     __slots__ = ("_private", "public")
 
@@ -81,11 +74,7 @@ def seal(public: bytes, plaintext: bytes, *, info: bytes) -> bytes:
 
 @lru_cache(maxsize=KEPT_PUBLIC_KEYS)
 def check_public(public: bytes) -> None:
-    """Checks that data can be encrypted for this key. A key for a whole round is checked before the round begins.
-
-    Raises:
-        MalformedMessage: As in ``seal``.
-    """
+    """Raises as ``seal`` would for this key. A key for a whole round is checked before the round begins."""
     seal(public, b"", info=b"")
 
 

@@ -11,5 +11,3 @@ report.py, admission.py    sealed reports, and enrolments of peers
 machine.py, effects.py     what all state machines share
 stored_events.py           events that a restart needs
 """
-
-from __future__ import annotations

@@ -37,11 +37,7 @@ class Address(msgspec.Struct, frozen=True, array_like=True):
 
     @classmethod
     def parse(cls, text: str) -> Address:
-        """Reads ``id@host:port``: the id in hex, an IPv6 address in brackets.
-
-        Raises:
-            ConfigurationError: The text has another form.
-        """
+        """Reads ``id@host:port``, as ``parse_address`` does."""
         return cls(*parse_address(text))
 
     def address(self) -> Address:

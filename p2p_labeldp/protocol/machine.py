@@ -15,7 +15,7 @@ from enum import Enum
 from typing import TypeAlias, TypeVar
 
 from p2p_labeldp.errors import LocalProtocolError
-from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name
+from p2p_labeldp.events import SHORT_ID, Event, Exchanged, Name, Rejected
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.effects import Effect, Observed, Persist, Send
@@ -133,6 +133,10 @@ class StateMachine(ABC):
     def observe(self, fact: Event) -> None:
         """Publishes an event that a restart does not need."""
         self._effects.append(Observed(fact))
+
+    def reject(self, about: str, now: float) -> None:
+        """Publishes why a message or the round is refused."""
+        self.observe(Rejected(peer=self.name, at=now, about=about))
 
     def persist(self, fact: Event) -> None:
         """Stores an event. It is on disk before any later effect is carried out."""

@@ -111,9 +111,7 @@ class OpenedManifest:
     Args:
         round_id: SHA-256 of the signed envelope.
         learner: Id of the learner that signed it.
-        manifest: The content.
         clustering: Assigns peers to clusters. Each of these clusters gets one roster.
-        label_space: The classes of the round.
         counted: None unless all peers add up masked counts in a single group. In that case it has the clusters whose
             labels are counted, and ``clustering`` puts all peers into a single cluster.
     """

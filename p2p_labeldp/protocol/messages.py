@@ -265,8 +265,7 @@ class GetRound(Message, frozen=True, tag="round?"):
 class RoundReply(Message, frozen=True, tag="round"):
     """The learner's signed announcement (``opening``) of a round of private updates, with the model.
 
-    If the learner already has this peer's
-    contribution, ``answered`` is True and ``opening`` is empty.
+    If the learner already has this peer's contribution, ``answered`` is True and ``opening`` is empty.
     """
 
     opening: Envelope

@@ -18,15 +18,6 @@ from p2p_labeldp.protocol.messages import MAX_RECORD_BYTES, Hash, Report
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.wire import decode_payload
 
-
-def answer_info(round_id: bytes, roster: bytes, asker: bytes) -> bytes:
-    """Returns the HPKE context (``info``) for encrypting a flipped label: purpose, round, roster and requesting peer.
-
-    The context omits the answering peer, to hide from the learner whose label it opens.
-    """
-    return box_info("answer", round_id, roster, asker)
-
-
 RECEIPT_KIND = "receipt"
 MAX_FEATURES = 100_000
 LARGEST_FEATURE = 1e150  # as in clustering: squares stay finite, so that one report cannot break the training
@@ -59,8 +50,6 @@ class AcceptedReport:
     Args:
         peer: Name of the reporting peer in events.
         ordinal: Its index in a local run; 0 in a deployment.
-        cluster: Its cluster.
-        features: Its features.
         label: Flipped label of an unknown member.
         reporter: Id of the reporting peer. Comparisons ignore it, because each engine has its own kind of keys.
     """
@@ -71,6 +60,14 @@ class AcceptedReport:
     features: tuple[float, ...] = ()
     label: int = 0
     reporter: bytes = field(default=b"", compare=False)
+
+
+def answer_info(round_id: bytes, roster: bytes, asker: bytes) -> bytes:
+    """Returns the HPKE context (``info``) for encrypting a flipped label: purpose, round, roster and requesting peer.
+
+    The context omits the answering peer, to hide from the learner whose label it opens.
+    """
+    return box_info("answer", round_id, roster, asker)
 
 
 def report_info(round_id: bytes, roster: bytes, reporter: bytes) -> bytes:
@@ -106,8 +103,7 @@ def open_report(report: Report, reporter: bytes, *, keys: KeyRing, dimension: in
 
 
 def check_features(features: tuple[float, ...], dimension: int) -> None:
-    """Raises ``MalformedMessage`` unless there are ``dimension`` finite features, each below ``LARGEST_FEATURE`` in
-    absolute value. Larger values could break the training."""
+    """Raises ``MalformedMessage`` unless there are ``dimension`` features, each within ``LARGEST_FEATURE`` of 0."""
     if len(features) != dimension or not all(math.isfinite(x) and abs(x) < LARGEST_FEATURE for x in features):
         raise MalformedMessage(f"{dimension} finite features below {LARGEST_FEATURE} are needed")
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Annotated, Protocol
 
@@ -64,20 +64,12 @@ _decoder = msgspec.msgpack.Decoder(Roster)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenedRoster:
-    """A verified roster.
-
-    Args:
-        envelope: The signed roster.
-        digest: SHA-256 of the envelope. Label requests, answers, ready records and reports contain it.
-        roster: The content.
-        members: The members' ids, in the roster's order.
-        member_set: The same ids as a set.
-    """
+    """A verified roster. Label requests, ready records and reports name it by ``digest``, the envelope's SHA-256."""
 
     envelope: bytes
     digest: bytes
     roster: Roster
-    members: tuple[bytes, ...]
+    members: tuple[bytes, ...]  # their ids, in the roster's order
     member_set: frozenset[bytes]
 
 
@@ -89,8 +81,7 @@ def make(
     Raises:
         ClusterTooSmall: The cluster has only one member.
     """
-    terms = opened.manifest
-    plan = plan_for(len(members), terms)
+    plan = plan_for(len(members), opened.manifest)
     roster = Roster(
         round_id=opened.round_id,
         cluster=cluster,
@@ -118,16 +109,10 @@ class RosterParameters(Protocol):
 def plan_for(size: int, terms: RosterParameters) -> planning.RosterPlan:
     """Returns the privacy parameters of a cluster. The flip probability is the smallest that meets the target epsilon,
     or the value that ``terms`` fixes. For masked counts with K classes it is (K - 1)/K."""
-    if getattr(terms, "masking", None) is not None:  # terms that programs of version 0.1 define have no such field
-        planning.roster_delta(size)  # refuses a cluster of one
-        return planning.RosterPlan(
-            size=size,
-            delta=0.0,
-            holding_minimum=planning.holding_minimum(size, terms.tolerated_loss),
-            flip_probability=largest_flip(len(terms.classes)),
-            num_classes=len(terms.classes),
-        )
-    return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, len(terms.classes))
+    classes = len(terms.classes)
+    if getattr(terms, "masking", None) is not None:  # parameters that programs of version 0.1 define have no such field
+        return replace(_plan(size, None, largest_flip(classes), terms.tolerated_loss, classes), delta=0.0)
+    return _plan(size, terms.target_epsilon, terms.flip_probability, terms.tolerated_loss, classes)
 
 
 def plan_together(sizes: Iterable[int], terms: RosterParameters) -> None:
@@ -238,31 +223,30 @@ def check_guarantee(roster: Roster, size: int, opened: OpenedManifest) -> None:
         PrivacyError: Delta or the holding minimum does not fit the size, or the flip probability is too small for the
             target epsilon.
     """
-    terms = opened.manifest
-    if size < terms.minimum_size:
-        raise ClusterTooSmall(f"{size} members; the round needs {terms.minimum_size}")
+    manifest = opened.manifest
+    if size < manifest.minimum_size:
+        raise ClusterTooSmall(f"{size} members; the round needs {manifest.minimum_size}")
     if roster.delta != planning.roster_delta(size):
         raise PrivacyError("the roster's delta is not 1/s^2")
-    if roster.holding_minimum != planning.holding_minimum(size, terms.tolerated_loss):
+    if roster.holding_minimum != planning.holding_minimum(size, manifest.tolerated_loss):
         raise PrivacyError("the roster's minimum number of members that must hold an answer is wrong for its size")
-    if terms.flip_probability is not None:
-        if roster.flip_probability != terms.flip_probability:
+    if manifest.flip_probability is not None:
+        if roster.flip_probability != manifest.flip_probability:
             raise PrivacyError("the roster's flip probability is not the manifest's")
     else:
-        assert terms.target_epsilon is not None
-        if not fits(
-            size, roster.holding_minimum, roster.flip_probability, terms.target_epsilon, len(opened.label_space)
-        ):
+        target = manifest.target_epsilon
+        assert target is not None
+        if not fits(size, roster.holding_minimum, roster.flip_probability, target, len(opened.label_space)):
             raise PrivacyError("the roster's flip probability is too small for the target epsilon")
 
 
 def met_target(accepted: OpenedRoster, opened: OpenedManifest) -> float | None:
     """Returns the manifest's target epsilon if an accepted roster meets it also with late members, otherwise None."""
-    terms, target = accepted.roster, opened.manifest.target_epsilon
-    if target is None or terms.is_for_sum:
+    signed, target = accepted.roster, opened.manifest.target_epsilon
+    if target is None or signed.is_for_sum:
         return target
-    roster = (len(accepted.members), terms.holding_minimum, terms.flip_probability)
-    return target if planning.roster_fits(*roster, target, terms.delta, num_classes=len(opened.label_space)) else None
+    roster = (len(accepted.members), signed.holding_minimum, signed.flip_probability)
+    return target if planning.roster_fits(*roster, target, signed.delta, num_classes=len(opened.label_space)) else None
 
 
 @lru_cache(maxsize=4096)

@@ -30,22 +30,11 @@ class RoundParameters(msgspec.Struct, frozen=True, kw_only=True):
         """Returns these parameters with every phase ``factor`` times as long, for a busy computer.
 
         The gossip period stays, because peers wait longer by themselves when exchanges take long.
-
-        Args:
-            factor: Multiplies the length of every phase.
-            joining: A further factor for the join phase.
+        The join phase is longer by a further factor, ``joining``.
         """
-        d = self.deadlines
-        more = (joining - 1) * factor * d.join
-        return msgspec.structs.replace(
-            self,
-            deadlines=Deadlines(
-                join=factor * d.join + more,
-                exchange=factor * d.exchange + more,
-                closing=factor * d.closing + more,
-                report=factor * d.report + more,
-            ),
-        )
+        more = (joining - 1) * factor * self.deadlines.join
+        ends = {phase: factor * end + more for phase, end in msgspec.structs.asdict(self.deadlines).items()}
+        return msgspec.structs.replace(self, deadlines=Deadlines(**ends))
 
     def manifest(self, *, round_key: bytes, opened: float) -> Manifest:
         """Creates the manifest of a round that opens at ``opened``, Unix seconds."""

@@ -1,6 +1,8 @@
 """Events as a peer or learner stores them on its own disk, with private data that it needs after a restart.
 
-Each event is on disk before any message that depends on it is sent. Others get only its public form (``exported``).
+Each event is on disk before any message that depends on it is sent. Others get only its public form (``exported``),
+which is its base class in ``events``. An event that derives directly from ``Event`` is private as a whole.
+
 ``Peer.restore`` and ``Collector.restore`` rebuild a state machine from the log of these events. In a peer's log, a
 round begins with ``JoinedAs`` and ends with ``EndedIn`` or ``Abandoned``. In a learner's log, it begins with
 ``OpenedWith`` and ends with ``Closed``. At the end of a round, events that are no longer needed are erased.
@@ -15,26 +17,11 @@ from typing import TypeAlias, get_args
 
 import msgspec
 
-from p2p_labeldp.events import (
-    Accepted,
-    Answered,
-    Asked,
-    Committed,
-    Contributed,
-    Counted,
-    Ended,
-    Event,
-    Flipped,
-    Gathered,
-    Held,
-    Joined,
-    Ready,
-    Reported,
-    SumEnded,
-)
+from p2p_labeldp import events
+from p2p_labeldp.events import Event
 
 
-class JoinedAs(Joined, frozen=True, kw_only=True, tag=True):
+class JoinedAs(events.Joined, frozen=True, kw_only=True, tag=True):
     """The peer has joined a round with these values in its peer record.
 
     After a restart, the peer signs the same record, or one with a higher sequence number.
@@ -52,13 +39,13 @@ class JoinedAs(Joined, frozen=True, kw_only=True, tag=True):
     round_secret: bytes = b""
 
 
-class GatheredThese(Gathered, frozen=True, kw_only=True, tag=True):
+class GatheredThese(events.Gathered, frozen=True, kw_only=True, tag=True):
     """Members that the peer knew half a gossip period before the join deadline. Its roster must list them all."""
 
     signers: tuple[bytes, ...]
 
 
-class CommittedTo(Committed, frozen=True, kw_only=True, tag=True):
+class CommittedTo(events.Committed, frozen=True, kw_only=True, tag=True):
     """The peer has accepted this signed roster. ``records`` are the peer records of the other members."""
 
     roster: bytes
@@ -71,7 +58,7 @@ class TimedBy(Event, frozen=True, kw_only=True, tag=True):
     timetable: bytes
 
 
-class AnsweredWith(Answered, frozen=True, kw_only=True, tag=True):
+class AnsweredWith(events.Answered, frozen=True, kw_only=True, tag=True):
     """The sealed label that was sent to a member. A repeated request gets the same bytes."""
 
     asker_id: bytes
@@ -86,19 +73,19 @@ class SealedFor(Event, frozen=True, kw_only=True, tag=True):
     box: bytes
 
 
-class AskedFor(Asked, frozen=True, kw_only=True, tag=True):
+class AskedFor(events.Asked, frozen=True, kw_only=True, tag=True):
     """The peer has selected the member ``mate_id`` for its label request."""
 
     mate_id: bytes
 
 
-class HeldBox(Held, frozen=True, kw_only=True, tag=True):
+class HeldBox(events.Held, frozen=True, kw_only=True, tag=True):
     """The peer has received the answer to its label request: a flipped label, encrypted for the learner."""
 
     box: bytes
 
 
-class ReadyWith(Ready, frozen=True, kw_only=True, tag=True):
+class ReadyWith(events.Ready, frozen=True, kw_only=True, tag=True):
     """The peer has signed its ready record, which says that it was able to answer all label requests.
 
     ``silent`` lists the members that did not confirm its calls. If one of them is ready, this peer must not report.
@@ -113,13 +100,13 @@ class Cleared(Event, frozen=True, kw_only=True, tag=True):
     report_at: float
 
 
-class ReportedAs(Reported, frozen=True, kw_only=True, tag=True):
+class ReportedAs(events.Reported, frozen=True, kw_only=True, tag=True):
     """The sealed report. If it is sent again, it has the same bytes and gets the same receipt."""
 
     sealed: bytes
 
 
-class EndedIn(Ended, frozen=True, kw_only=True, tag=True):
+class EndedIn(events.Ended, frozen=True, kw_only=True, tag=True):
     """The peer's outcome in a round, with the round's id and the learner's receipt if there is one."""
 
     round_id: bytes
@@ -160,7 +147,7 @@ class Rostered(Event, frozen=True, kw_only=True, tag=True):
     rosters: tuple[SignedRoster, ...]
 
 
-class AcceptedFrom(Accepted, frozen=True, kw_only=True, tag=True):
+class AcceptedFrom(events.Accepted, frozen=True, kw_only=True, tag=True):
     """The learner has accepted a report. Holds its content, its receipt, and its digest to recognise a repetition."""
 
     reporter: bytes
@@ -214,7 +201,7 @@ class StepEnded(Event, frozen=True, kw_only=True, tag=True):
     group: int
 
 
-class ContributedAs(Contributed, frozen=True, kw_only=True, tag=True):
+class ContributedAs(events.Contributed, frozen=True, kw_only=True, tag=True):
     """Contribution of a peer to a round of private updates, and its epsilon: 0 if it contains no update.
 
     A repeated request gets the same sealed contribution. Only the last one of a run is kept; every epsilon is kept.
@@ -261,7 +248,7 @@ KeptFact: TypeAlias = (
     | AnsweredWith
     | SealedFor
     | HeldBox
-    | Ready
+    | events.Ready
     | ReadyWith
     | Cleared
     | ReportedAs
@@ -272,13 +259,13 @@ KeptFact: TypeAlias = (
     | Rostered
     | AcceptedFrom
     | Closed
-    | Flipped
+    | events.Flipped
     | Summed
     | TookList
     | Replied
     | StepEnded
-    | Counted
-    | SumEnded
+    | events.Counted
+    | events.SumEnded
     | ContributedAs
     | RunOpened
     | Checkpoint
@@ -286,23 +273,8 @@ KeptFact: TypeAlias = (
 )
 
 KINDS: tuple[type[Event], ...] = get_args(KeptFact)
-_PRIVATE = frozenset(
-    {Flipped, TimedBy, Cleared, Abandoned, OpenedWith, Heard, Rostered, Closed, RunOpened, Checkpoint, RunClosed}
-    | {SealedFor, Summed, TookList, Replied, StepEnded}
-)
-_SHOWN_AS: dict[type[Event], type[Event]] = {
-    JoinedAs: Joined,
-    GatheredThese: Gathered,
-    CommittedTo: Committed,
-    AskedFor: Asked,
-    AnsweredWith: Answered,
-    HeldBox: Held,
-    ReadyWith: Ready,
-    ReportedAs: Reported,
-    EndedIn: Ended,
-    AcceptedFrom: Accepted,
-    ContributedAs: Contributed,
-}
+_SHOWN_AS: dict[type, type[Event]] = {kind: kind.__bases__[0] for kind in KINDS if kind.__module__ == __name__}
+_PRIVATE = frozenset({events.Flipped, *(kind for kind, public in _SHOWN_AS.items() if public is Event)})
 
 _encoder = msgspec.msgpack.Encoder()
 _decoder: msgspec.msgpack.Decoder[KeptFact] = msgspec.msgpack.Decoder(KeptFact)

@@ -59,10 +59,8 @@ def make(
     """Signs a timetable. Returns None if it would not end every phase before the manifest does.
 
     Args:
-        opened: The verified manifest.
         now: Seconds since the round opened.
         delivery: Seconds until every member had received its roster once.
-        keys: The learner's keys.
         members: Number of members of all clusters.
         acceptance: Seconds until most members had accepted their rosters.
         loopback: Whether all members have loopback addresses.

@@ -139,23 +139,18 @@ class Randomness(Protocol):
         A deployed peer gets different bits for each flip probability. Two flips with the same bits but different
         probabilities could reveal the label.
         """
-        ...
 
     def mate_word(self, *, label_id: str, round_id: bytes, roster: bytes) -> int:
         """Returns 64 bits that select the member whose flipped label is requested."""
-        ...
 
     def report_delay(self) -> float:
         """Returns a number in [0, 1): when the report is sent within its window."""
-        ...
 
     def gossip(self) -> random.Random:
         """Returns a generator that selects gossip partners and times."""
-        ...
 
     def identity(self) -> bytes:
         """Returns 32 secret bytes, from which the peer's keys derive."""
-        ...
 
 
 class RoundRandomness(Protocol):
@@ -167,17 +162,14 @@ class RoundRandomness(Protocol):
 
     def sampling_word(self, *, round_id: bytes, number: int) -> int:
         """Returns 64 bits that decide whether a peer takes part."""
-        ...
 
     def update_generator(self, *, round_id: bytes, number: int) -> np.random.Generator:
         """Returns the generator for privatising an update: the same for the same round, and a different one for each
         other round."""
-        ...
 
     def noise_generator(self, *, round_id: bytes, number: int, reports: bytes) -> np.random.Generator:
         """Returns the generator for the learner's noise. Different sums of reports, named by the digest ``reports``,
         get different noise."""
-        ...
 
 
 class Replay:
@@ -223,8 +215,7 @@ class Replay:
 class Secret:
     """Random choices of a deployed peer: HMAC-SHA256 with 32 secret bytes, one message for each purpose.
 
-    Args:
-        secret: 32 bytes from the operating system, stored with the peer's key.
+    The ``secret`` comes from the operating system, and is stored with the peer's key.
     """
 
     def __init__(self, secret: bytes) -> None:

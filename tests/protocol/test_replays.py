@@ -218,7 +218,7 @@ def test_a_report_after_the_round_is_not_accepted(study):
 
 
 def test_without_the_check_of_phases_a_late_report_is_accepted(study, monkeypatch):
-    monkeypatch.setattr(Collector, "_on_end", lambda *_: None)
+    monkeypatch.setattr(Collector, "close", lambda *_: None)
     scene, replies = late_reports(study)
     assert [type(reply) for reply in replies] == [Receipt]
     assert VICTIM in {fact.peer for fact in scene.facts(Accepted)}

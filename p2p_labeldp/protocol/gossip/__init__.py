@@ -1,3 +1,1 @@
 """Gossip: peers find each other and spread signed records."""
-
-from __future__ import annotations

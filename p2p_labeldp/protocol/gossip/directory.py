@@ -95,13 +95,8 @@ def open_record(
 ) -> PeerEntry:
     """Verifies and decodes a peer record.
 
-    Args:
-        envelope: The signed record.
-        keys: The peer's keys.
-        round_id: Required round.
-        expires_by: Latest allowed expiry, seconds since the round opened.
-        now: Seconds since the round opened.
-        enrolment_key: Id of the key that must have enrolled the signer; None for open rounds.
+    ``expires_by`` is the latest allowed expiry, in seconds since the round opened, as is ``now``. ``enrolment_key`` is
+    the id of the key that must have enrolled the signer; None for open rounds.
 
     Raises:
         AuthenticationFailed: The signature is invalid, or the signer is not admitted.
@@ -119,15 +114,9 @@ def open_record(
 
 
 class Directory:
-    """All peers that one peer knows.
+    """All peers that one peer knows: every record of its ``cluster``, and contacts in the round's other ``clusters``.
 
-    Args:
-        cluster: The peer's own cluster, of which it keeps all records.
-        clusters: Number of clusters in the round.
-        keys: The peer's keys.
-        round_id: Id of the round.
-        expires_by: Latest allowed expiry of a record, seconds since the round opened.
-        enrolment_key: Id of the key that must have enrolled the signers; None for open rounds.
+    The other arguments are those of ``open_record``.
     """
 
     def __init__(

@@ -1,13 +1,8 @@
 """Gossip of a peer: chooses partners, sends digests of its records and exchanges missing records.
 
-Each tick of a timer starts one or two push-pull exchanges. Each tick without new records doubles the pause, up to a few
-periods, and new records restore the normal pace. So there is almost no traffic once all members know all records, but a
-late peer still spreads its record quickly. A peer without new records sends only one hash of its set, and a list of its
-records only if the hashes differ. All members need all peer records and ready records. Therefore their first exchanges
-are with the cluster's hubs.
-
-If joining can end early, the learner sends the members' records with the roster. Then gossip is slow until shortly
-before the join deadline.
+Each tick of a timer (``pace``) starts one or two push-pull exchanges. A peer without new records sends only one hash of
+its set, and a list of its records only if the hashes differ. All members need all peer records and ready records.
+Therefore their first exchanges are with the cluster's hubs.
 """
 
 from __future__ import annotations
@@ -15,18 +10,17 @@ from __future__ import annotations
 import collections
 import random
 from collections.abc import Callable, Collection
-from contextlib import suppress
 
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.events import Name, Rejected
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.gossip.directory import Directory, PeerRecord, address_of, contact_of
 from p2p_labeldp.protocol.gossip.other_clusters import OtherClusters
+from p2p_labeldp.protocol.gossip.pace import Pace
 from p2p_labeldp.protocol.gossip.ready_records import ReadyRecord, ReadyRecords
 from p2p_labeldp.protocol.gossip.record_set import GossipSet, draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
-from p2p_labeldp.protocol.machine import StateMachine
-from p2p_labeldp.protocol.manifest import Manifest
+from p2p_labeldp.protocol.machine import Continuation, StateMachine
 from p2p_labeldp.protocol.messages import (
     ROUND_START_BYTES,
     AnyMessage,
@@ -41,22 +35,15 @@ from p2p_labeldp.protocol.messages import (
     RosterReply,
     Topic,
 )
+from p2p_labeldp.protocol.retries import is_final
 
 HUB_VISITS = {Topic.DIRECTORY: 3, Topic.CLOSING: 2}  # how many of a peer's first exchanges go to hubs
 FIRST_VISIT_PERIODS = 2  # pause after the first visit in the closing phase, until all members have visited the hubs
-SLOWEST = 3  # longest pause between exchanges without new records, in periods
 FOLLOW_UPS = 2  # named members that are asked at once, in each tick; a limit, because they can name others again
 LONELY_STRANGERS = 3  # peers of other clusters that are asked in each tick, while no member is known
 FEW_MATES = 4  # a peer that knows at most this many members also asks a peer of another cluster in each tick
 SEEKERS = 8  # members of a cluster that ask other clusters in each tick; the others get new records at the hubs
 STRANGER_SHARE = 0.55  # largest share of a peer's ticks that ask other clusters
-JITTER = 0.75, 1.25  # random factor of each pause
-FIRST_TICK_PERIODS = 1.5  # periods over which a phase's first exchanges are spread; all go to the same few hubs
-TICKS_A_PHASE = 9  # about six exchanges bring all new records to all members
-LAST_PERIODS = 12  # slow gossip ends this many periods before the join deadline
-# Shortest pause, in multiples of the time that the last exchanges took. Without it, 455 peers on a busy computer sent
-# 72,611 messages, and none reported.
-BUSY_TIMES = 4.0
 # With a timetable, the round waits for the last ready record. The hubs have it first, and the load is soon over.
 TIMED_HUB_VISITS, TIMED_BUSY_TIMES = 4, 1.0
 PATIENCE_PERIODS = 3  # timeout of an exchange; a suspended member must not delay the others
@@ -65,29 +52,18 @@ MIN_PATIENCE_SECONDS = 1.0
 # would only add to the load of a busy computer, so it starts only if exchanges get lost.
 MAX_PENDING = {Topic.DIRECTORY: 2, Topic.CLOSING: 1}
 TOLD = 4  # members to which each peer sends a proof against the learner; others get it when they gossip
-ALARM = "gossip"
-
-
-def slow_until(manifest: Manifest) -> float:
-    """Returns until when peers gossip at a reduced rate, in seconds since the round opened; 0 without a quorum."""
-    return manifest.deadlines.join - LAST_PERIODS * manifest.gossip_period if manifest.quorum else 0.0
 
 
 class Dissemination:
     """The gossip of one peer.
 
     Args:
-        machine: State machine of the peer, for timers and requests.
-        name: The peer's name in events.
-        directory: Peers that it knows.
         own: The peer's own signed record.
-        round_id: Id of the round.
         learner: Id of the learner. It gets the peer's own record, whichever cluster it asks about.
         contacts: Addresses of the peers to ask first.
         enough: Minimum size of a cluster. A peer that knows fewer members keeps asking other clusters.
         period: Seconds between exchanges at the normal pace.
         slow_until: Time until which the pace is slow.
-        rng: Chooses partners and pauses.
         on_news: Called with ``now`` when there are new records of the peer's cluster.
         on_roster: Called with another member's reply and ``now``, if it seems to have another roster or timetable.
         on_proof: Called with an unverified proof that the learner signed two rosters or timetables, and ``now``.
@@ -123,26 +99,23 @@ class Dissemination:
         self._learner = learner
         self._place = contact_of(own_entry).at
         self._point = meeting_point(round_id, directory.cluster)
-        self._strangers = OtherClusters(
+        self._other_clusters = OtherClusters(
             directory=directory, me=self._me, first_contacts=contacts, point=self._point, rng=rng
         )
         self._follow_ups = 0
-        self._more_strangers = 0
+        self._more_outsiders = 0
         self._enough = enough
-        self._period = period
-        self._slow_until = slow_until
+        self._pace = Pace(machine=machine, rng=rng, period=period, slow_until=slow_until)
         self._rng = rng
         self._on_news = on_news
         self._on_roster = on_roster
         self._on_proof = on_proof
         self._proof: Contradiction | None = None
         self._roster_asked: set[bytes] = set()
-        self._quiet = 0
         self._skipped_tick = False  # whether the last tick was skipped to wait for a reply
-        self._reply_seconds = 0.0  # seconds that the last exchanges took, on average
         self._timed_out = False  # whether any exchange has timed out
         self._loses = False  # whether a later one of ready records was quick: then the cause was loss, not a queue
-        self._busy_times, self._max_hub_visits = BUSY_TIMES, dict(HUB_VISITS)
+        self._max_hub_visits = dict(HUB_VISITS)
         self.told_by: set[bytes] = set()  # members that have told this peer which members they know
         self._pending: collections.Counter[Topic] = collections.Counter()
         self._hub_visits: collections.Counter[Topic] = collections.Counter()
@@ -150,19 +123,19 @@ class Dissemination:
     def tick_directory(self, now: float) -> None:
         """Starts the next gossip exchanges of peer records, and sets the gossip timer again."""
         self._follow_ups = FOLLOW_UPS
-        self._more_strangers = LONELY_STRANGERS - 1
+        self._more_outsiders = LONELY_STRANGERS - 1
         pending = self._pending[Topic.DIRECTORY]
         if pending and not self._skipped_tick and len(self._directory.mates) > 1:
             # On a busy computer, all peers wait for replies, and more requests would delay these. Only a peer that
             # knows no other member continues.
             self._skipped_tick = True
-            self._machine.set_alarm(ALARM, now + self._jitter(self._period))
+            self._pace.wait(now)
             return
         self._skipped_tick = False
         if pending < MAX_PENDING[Topic.DIRECTORY]:
             for to in self._directory_targets():
                 self._open(to, Topic.DIRECTORY, now)
-        self._pause(now)
+        self._pace.slow_down(now, allowed=len(self._directory.mates) >= self._enough)
 
     def tick_closing(self, members: tuple[bytes, ...], now: float) -> None:
         """Starts the next gossip exchange of ready records, unless the peer has the ready record of every member."""
@@ -177,8 +150,7 @@ class Dissemination:
             entry = self._directory.find(member)
             if entry is not None:
                 self._open(address_of(entry), Topic.CLOSING, now)
-        periods = FIRST_VISIT_PERIODS if self._hub_visits[Topic.CLOSING] == 1 else 1
-        self._machine.set_alarm(ALARM, now + self._jitter(periods * self._period))
+        self._pace.wait(now, FIRST_VISIT_PERIODS if self._hub_visits[Topic.CLOSING] == 1 else 1)
 
     def _hub(self, topic: Topic, members: Collection[bytes]) -> bytes | None:
         """Chooses a hub, one of the few members that collect all records, as the next gossip partner.
@@ -198,7 +170,7 @@ class Dissemination:
         """Switches from hubs to random gossip partners. In the closing phase, also restores the normal pause."""
         self._hub_visits[topic] = self._max_hub_visits[topic]
         if topic is Topic.CLOSING:
-            self._machine.hasten_alarm(ALARM, now + self._jitter(self._period))
+            self._pace.hasten(now)
 
     def _ask_for_roster(self, now: float) -> None:
         """Finds a member whose ready record names a different roster or timetable, and asks it for its roster."""
@@ -213,8 +185,7 @@ class Dissemination:
                 if isinstance(reply, RosterReply):
                     self._on_roster(reply, now)
 
-            request = GetRoster(self._round_id, self._directory.cluster)
-            self._machine.send(address_of(entry), request, on_reply, now, now + self._patience())
+            self._send(address_of(entry), GetRoster(self._round_id, self._directory.cluster), now, on_reply)
             return
 
     def spread(self, proof: Contradiction, members: tuple[bytes, ...], now: float) -> None:
@@ -226,32 +197,14 @@ class Dissemination:
         for member in self._rng.sample(members, min(TOLD, len(members))):
             entry = self._directory.find(member)
             if entry is not None and member != self._me:
-                self._machine.send(address_of(entry), proof, lambda *_: None, now, now + self._patience())
+                self._send(address_of(entry), proof, now)
 
     def full_pace(self, now: float, *, within: float) -> None:
         """Speeds gossip up, if necessary, so that all records can spread in ``within`` seconds."""
-        self._quiet = 0
         if self.closing is not None and self.closing.timed:
-            self._reply_seconds, self._busy_times = 0.0, TIMED_BUSY_TIMES
+            self._pace.reply_seconds, self._pace.busy_times = 0.0, TIMED_BUSY_TIMES
             self._max_hub_visits[Topic.CLOSING] = TIMED_HUB_VISITS
-        self._period = min(self._period, within / TICKS_A_PHASE)
-        self._machine.set_alarm(ALARM, now + self._rng.random() * FIRST_TICK_PERIODS * self._period)
-
-    def _pause(self, now: float) -> None:
-        may_slow_down = len(self._directory.mates) >= self._enough  # with too few members, the pace stays
-        pause = self._period * (min(1 << self._quiet, SLOWEST) if may_slow_down else 1)
-        if now < self._slow_until:
-            pause = SLOWEST * self._period
-        self._quiet = min(self._quiet + 1, SLOWEST)
-        self._machine.set_alarm(ALARM, now + self._jitter(pause))
-
-    def _jitter(self, seconds: float) -> float:
-        return max(seconds, self._busy_times * self._reply_seconds) * self._rng.uniform(*JITTER)
-
-    def _restore_pace(self, now: float) -> None:
-        self._quiet = 0
-        if now >= self._slow_until:
-            self._machine.hasten_alarm(ALARM, now + self._jitter(self._period))
+        self._pace.fit(now, within=within)
 
     def _directory_targets(self) -> list[Address]:
         """Chooses the next gossip partners: a member, sometimes a peer of another cluster instead, or both.
@@ -262,21 +215,21 @@ class Dissemination:
         members = self._directory.mates
         entry = members.any_but(self._me, self._rng)
         if entry is None:
-            return self._stranger()
+            return self._outsider()
         hub = self._hub(Topic.DIRECTORY, list(members.signers))
         partner = address_of(entry if hub is None else members.get(hub) or entry)
         if self.complete_roster:
             return [partner]
         if len(members) <= FEW_MATES:
-            return [partner, *self._stranger()]
-        seeks = len(members) < self._enough or self._quiet
+            return [partner, *self._outsider()]
+        seeks = len(members) < self._enough or self._pace.quiet
         if seeks and self._rng.random() < min(STRANGER_SHARE, SEEKERS / len(members)):
-            return self._stranger() or [partner]
+            return self._outsider() or [partner]
         return [partner]
 
-    def _stranger(self) -> list[Address]:
-        stranger = self._strangers.next()
-        return [] if stranger is None else [stranger]
+    def _outsider(self) -> list[Address]:
+        outsider = self._other_clusters.next()
+        return [] if outsider is None else [outsider]
 
     def _open(self, to: Address, topic: Topic, now: float, *, in_full: bool = False) -> None:
         """Starts a gossip exchange by sending a digest. With ``in_full``, the digest always lists the ids of all
@@ -284,15 +237,15 @@ class Dissemination:
         salt = draw_salt(self._rng)
         is_member = to.peer_id in self._directory.mates
         known = self._known(topic)
-        assert known is not None  # there is no gossip about ready records before the roster
         have = root = b""
         records: tuple[bytes, ...] = ()
-        if is_member and self._quiet and topic is Topic.DIRECTORY and not in_full:
+        if is_member and self._pace.quiet and topic is Topic.DIRECTORY and not in_full:
             root = known.root(salt)
-        elif is_member or in_full or self._strangers.is_first_contact(to):
+        elif is_member or in_full or self._other_clusters.is_first_contact(to):
             have = known.have(salt)
             if is_member or in_full:
-                records = known.if_small(of=self._expected(topic))
+                expected = self._enough if topic is Topic.DIRECTORY or self.closing is None else self.closing.size
+                records = known.if_small(of=expected)
         at = None if is_member else self._place
         start, cluster = self._round_id[:ROUND_START_BYTES], self._directory.cluster
         digest = Digest(start, topic, cluster, have, records, salt, at, root)
@@ -303,13 +256,12 @@ class Dissemination:
             self._pending[topic] -= 1
             self._timed_out |= reason == "timeout"
             if reply is not None:
-                self._loses |= self._timed_out and topic is Topic.CLOSING and now - began < self._period
-                self._reply_seconds = (self._reply_seconds + now - began) / 2
-            not_yet = reply is None or (isinstance(reply, Refusal) and reply.retry)  # no process, or no round so far
-            if not_yet:
-                self._strangers.not_yet(to)
+                self._loses |= self._timed_out and topic is Topic.CLOSING and now - began < self._pace.period
+                self._pace.reply_seconds = (self._pace.reply_seconds + now - began) / 2
+            if not is_final(reply):  # no process, or no round so far
+                self._other_clusters.not_yet(to)
             if reply is None:
-                self._strangers.silent(to)
+                self._other_clusters.silent(to)
             if isinstance(reply, Contradiction):
                 self._on_proof(reply, now)
             if not isinstance(reply, Offer):
@@ -320,55 +272,48 @@ class Dissemination:
                 self._open(to, topic, now, in_full=True)
                 return
             news = self._absorb(topic, reply.records, now)
-            records = self._select(topic, reply.wanted, salt)
+            try:
+                records = known.select(reply.wanted, salt)
+            except MalformedMessage:
+                records = ()
             if topic is Topic.DIRECTORY:
                 if to.peer_id in self._directory.mates:
                     self.told_by.add(to.peer_id)
                 self._follow_up(to, reply, now)
                 if records:
-                    self._restore_pace(now)  # the partner lacked records, so gossip is not finished
+                    self._pace.restore(now)  # the partner lacked records, so gossip is not finished
             elif not news:  # a hub without a new ready record is useless; while joining, it can still be new itself
                 self._done_with_hubs(topic, now)
             if records:
-                push = Push(start, topic, records)
-                self._machine.send(to, push, lambda *_: None, now, now + self._patience())
+                self._send(to, Push(start, topic, records), now)
 
         self._pending[topic] += 1
-        self._machine.send(to, digest, on_reply, now, now + self._patience())
+        self._send(to, digest, now, on_reply)
 
-    def _patience(self) -> float:
-        return max(MIN_PATIENCE_SECONDS, PATIENCE_PERIODS * self._period)
+    def _send(self, to: Address, message: Message, now: float, then: Continuation = lambda *_: None) -> None:
+        patience = max(MIN_PATIENCE_SECONDS, PATIENCE_PERIODS * self._pace.period)
+        self._machine.send(to, message, then, now, now + patience)
 
     def _follow_up(self, to: Address, reply: Offer, now: float) -> None:
         """Notes the peers that a reply names, and at once starts an exchange with a named member of this cluster. If
         there is none and this peer knows no other member, it asks a peer of another cluster."""
-        self._strangers.heard(to, reply)
+        self._other_clusters.heard(to, reply)
         if self._pending[Topic.DIRECTORY] >= MAX_PENDING[Topic.DIRECTORY]:
             return
-        named = self._strangers.next_of_ours() if self._follow_ups else None
+        named = self._other_clusters.next_of_ours() if self._follow_ups else None
         if named is not None:
             self._follow_ups -= 1
             self._open(named, Topic.DIRECTORY, now, in_full=True)
-        elif len(self._directory.mates) == 1 and self._more_strangers:
-            self._more_strangers -= 1
-            for stranger in self._stranger():
-                self._open(stranger, Topic.DIRECTORY, now)
+        elif len(self._directory.mates) == 1 and self._more_outsiders:
+            self._more_outsiders -= 1
+            for outsider in self._outsider():
+                self._open(outsider, Topic.DIRECTORY, now)
 
-    def _known(self, topic: Topic) -> GossipSet[PeerRecord] | GossipSet[ReadyRecord] | None:
+    def _known(self, topic: Topic) -> GossipSet[PeerRecord] | GossipSet[ReadyRecord]:
         if topic is Topic.DIRECTORY:
             return self._directory.mates
-        return None if self.closing is None else self.closing.records
-
-    def _expected(self, topic: Topic) -> int:
-        """Returns how many records of this topic the peer expects to have, at least, when gossip ends."""
-        return self._enough if topic is Topic.DIRECTORY or self.closing is None else self.closing.size
-
-    def _select(self, topic: Topic, wanted: bytes, salt: int) -> tuple[bytes, ...]:
-        known = self._known(topic)
-        if wanted and known is not None:
-            with suppress(MalformedMessage):
-                return known.select(wanted, salt)
-        return ()
+        assert self.closing is not None  # there is no gossip about ready records before the roster
+        return self.closing.records
 
     def _absorb(self, topic: Topic, envelopes: tuple[bytes, ...], now: float) -> int:
         """Adds received records and returns the number of new ones."""
@@ -384,7 +329,7 @@ class Dissemination:
             self._machine.observe(Rejected(peer=self._name, at=now, about=about))
         if news:
             if topic is Topic.DIRECTORY:  # in the closing phase, the pace is constant
-                self._restore_pace(now)
+                self._pace.restore(now)
             self._on_news(now)
         return news
 

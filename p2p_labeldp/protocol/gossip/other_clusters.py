@@ -21,15 +21,7 @@ MEETING_SHARE = 0.75  # share of requests to those peers; the rest go to random 
 
 
 class OtherClusters:
-    """Peers of other clusters that a peer knows.
-
-    Args:
-        directory: Known members of the peer's cluster, and its contacts in other clusters.
-        me: The peer's own id.
-        first_contacts: Peers that it knows from its configuration.
-        point: Rendezvous point of its cluster.
-        rng: Chooses among the peers.
-    """
+    """Peers of other clusters that the peer ``me`` knows. ``point`` is the rendezvous point of its own cluster."""
 
     def __init__(
         self,

@@ -52,12 +52,7 @@ _decoder = msgspec.msgpack.Decoder(ReadyRecord)
 
 
 class ReadyRecords:
-    """Ready records that one peer knows.
-
-    Args:
-        roster: The accepted roster. Only records of its members count.
-        keys: The peer's keys.
-    """
+    """Ready records that one peer knows. Only those of the members of its accepted ``roster`` count."""
 
     def __init__(self, *, roster: OpenedRoster, keys: KeyRing) -> None:
         self.records: GossipSet[ReadyRecord] = GossipSet()

@@ -19,9 +19,11 @@ import hashlib
 import random
 import struct
 from array import array
+from bisect import bisect_right
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import lru_cache
+from itertools import accumulate
 from typing import Generic, Protocol, TypeVar
 
 import msgspec
@@ -92,9 +94,7 @@ def open_entry(
     """Verifies and decodes a record. Valid records are cached, so that all peers of a process share one copy.
 
     Args:
-        envelope: The signed record.
         kind: Record type that the signature must name, such as ``peer`` or ``ready``.
-        decoder: Decoder of its content.
         verify: ``KeyRing.verify`` of any peer.
 
     Raises:
@@ -127,9 +127,7 @@ def salted_id(name: bytes, salt: int) -> bytes:
 def salted_ids(words: bytes | memoryview, salt: int) -> tuple[bytes, ...]:
     """Returns the ``salted_id`` of many records at once. For 100 records this is ten times as fast as single calls.
 
-    Args:
-        words: One 64-bit integer per record, the start of its hash (``word_of``), in native byte order.
-        salt: Salt of the exchange.
+    ``words`` has the ``word_of`` each record as a 64-bit integer, in native byte order.
     """
     salted = np.frombuffer(words, dtype=np.uint64) * np.uint64(2 * salt + 1)  # uint64 wraps modulo 2^64
     return _cut(salted.astype(">u8").tobytes(), WORD_BYTES)
@@ -349,11 +347,5 @@ class GossipSet(Generic[Content]):
 
 def bounded(envelopes: list[bytes]) -> tuple[bytes, ...]:
     """Returns the first records, as many as fit into one message."""
-    if len(envelopes) <= MAX_OFFER_RECORDS and sum(map(len, envelopes)) <= MAX_OFFER_BYTES:
-        return tuple(envelopes)
-    total = 0
-    for count, envelope in enumerate(envelopes):
-        total += len(envelope)
-        if total > MAX_OFFER_BYTES or count >= MAX_OFFER_RECORDS:
-            return tuple(envelopes[:count])
-    return tuple(envelopes)
+    sizes = list(accumulate(map(len, envelopes[:MAX_OFFER_RECORDS])))
+    return tuple(envelopes[: bisect_right(sizes, MAX_OFFER_BYTES)])

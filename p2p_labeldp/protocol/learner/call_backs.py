@@ -21,14 +21,7 @@ CALL_SECONDS = 5.0
 
 
 class CallBacks:
-    """Calls that peers have asked for.
-
-    Args:
-        machine: State machine of the learner, for requests.
-        round_id: Id of the round.
-        rng: Chooses the next calls.
-        reached: Called with the address and ``now`` when a peer has replied.
-    """
+    """Calls that peers have asked for. ``reached`` is called with the address and ``now`` when a peer has replied."""
 
     def __init__(
         self, *, machine: StateMachine, round_id: bytes, rng: random.Random, reached: Callable[[Address, float], None]
@@ -39,10 +32,10 @@ class CallBacks:
         self._lately: collections.Counter[tuple[str, int]] = collections.Counter()
         self._open = 0
 
-    def add(self, place: Address, now: float) -> None:
-        """Calls ``place`` as soon as the limits allow it."""
-        if self._lately[place.host, place.port] < IDS_A_PLACE and self._waiting.add(place):
-            self._lately[place.host, place.port] += 1
+    def add(self, address: Address, now: float) -> None:
+        """Calls ``address`` as soon as the limits allow it."""
+        if self._lately[address.host, address.port] < IDS_A_PLACE and self._waiting.add(address):
+            self._lately[address.host, address.port] += 1
             self._call_next(now)
 
     def new_period(self) -> None:
@@ -54,12 +47,12 @@ class CallBacks:
         self._waiting.take(len(self._waiting))
 
     def _call_next(self, now: float) -> None:
-        for place in self._waiting.take(AT_ONCE - self._open):
+        for address in self._waiting.take(AT_ONCE - self._open):
             self._open += 1
-            self._machine.send(place, self._call, partial(self._on_reply, place), now, now + CALL_SECONDS)
+            self._machine.send(address, self._call, partial(self._on_reply, address), now, now + CALL_SECONDS)
 
-    def _on_reply(self, place: Address, reply: AnyMessage | None, _reason: str, now: float) -> None:
+    def _on_reply(self, address: Address, reply: AnyMessage | None, _reason: str, now: float) -> None:
         self._open -= 1
         if reply is not None:
-            self._reached(place, now)
+            self._reached(address, now)
         self._call_next(now)

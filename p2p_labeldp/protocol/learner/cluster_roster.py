@@ -27,12 +27,12 @@ class ClusterRoster:
     def of(cls, signed: SignedRoster, *, keys: KeyRing) -> ClusterRoster:
         """Restores a roster that the learner stored."""
         opened = roster.reopen(signed.envelope, keys=keys)
-        terms = opened.roster
+        content = opened.roster
         plan = RosterPlan(
             size=len(opened.members),
-            delta=terms.delta,
-            holding_minimum=terms.holding_minimum,
-            flip_probability=terms.flip_probability,
+            delta=content.delta,
+            holding_minimum=content.holding_minimum,
+            flip_probability=content.flip_probability,
         )
         return cls(
             cluster=signed.cluster,

@@ -26,7 +26,7 @@ from typing import Any
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LabelDPError, ProtocolError
-from p2p_labeldp.events import SHORT_ID, Event, Name, Opened, Rejected
+from p2p_labeldp.events import SHORT_ID, Event, Name, Opened
 from p2p_labeldp.protocol import report
 from p2p_labeldp.protocol import roster as rosters
 from p2p_labeldp.protocol.address import Address
@@ -80,7 +80,6 @@ class Collector(StateMachine):
 
     Args:
         envelope: The signed manifest.
-        opened: The verified manifest.
         keys: The learner's keys, which sign rosters and receipts.
         round_keys: Keys of this round, which open reports.
         rng: Chooses the peers to ask for records.
@@ -110,40 +109,30 @@ class Collector(StateMachine):
         self._deadlines = opened.manifest.deadlines
         self._period = opened.manifest.gossip_period
         self._records = PeerRecords()
-        self._gathering = gathering = PeerDiscovery(
+        self._discovery = PeerDiscovery(
             machine=self, census=self._records, opened=opened, keys=keys, rng=rng, all_there=self._on_all_there
         )
-        self._early = early = EarlyEndings(machine=self, opened=opened, keys=keys, signed=self._on_timetable)
+        self._early = EarlyEndings(machine=self, opened=opened, keys=keys, signed=self._on_timetable)
         self.accepts_from = self._deadlines.closing  # seconds since the round opened; a timetable makes it earlier
         self._ordinals: dict[bytes, int] = {}  # index of each rostered peer in a local run
         self._cluster_of: dict[bytes, int] = {}
         self._receipts: dict[bytes, tuple[bytes, Receipt]] = {}
         self._handlers = {
-            "pull": gathering.on_pull,
-            "final pull": gathering.on_final_pull,
+            "pull": self._discovery.on_pull,
+            "final pull": self._discovery.on_final_pull,
             "join": self._on_join_deadline,
-            early_endings.TIMETABLE_ALARM: early.on_timetable,
-            "closing": self._on_closing_deadline,
-            "end": self._on_end,
+            early_endings.TIMETABLE_ALARM: self._early.on_timetable,
+            "closing": lambda _now: self._go("closing deadline"),
+            "end": self.close,
         }
         self._log = list(log)
 
     @classmethod
     def restore(cls, facts: Iterable[Event], **brought: Any) -> Collector:
-        """Creates a learner from its log.
-
-        Args:
-            facts: Its log, the oldest event first.
-            brought: Arguments of the constructor.
-        """
+        """Creates a learner from its log, the oldest event first, and the other arguments of the constructor."""
         return cls(log=facts, **brought)
 
     def _go(self, event: str) -> None:
-        """Moves to the state that the table ``TRANSITIONS`` gives for ``event``.
-
-        Raises:
-            LocalProtocolError: The table does not allow the event in this state, which stays unchanged.
-        """
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
     # -- called by the host ----------------------------------------------------------------------------------------
@@ -186,15 +175,14 @@ class Collector(StateMachine):
     def _recall(self, event: Event) -> None:
         match event:
             case Heard():
-                self._gathering.recall(event)
+                self._discovery.recall(event)
             case Rostered():
                 for signed in event.rosters:
                     self._enter(signed)
                 self._go("rosters signed")
-                self._gathering.end()
+                self._discovery.end()
             case TimedBy():
-                ends = open_timetable(event.timetable, keys=self._keys, opened=self.opened)
-                self.accepts_from = ends.exchange
+                self.accepts_from = open_timetable(event.timetable, keys=self._keys, opened=self.opened).exchange
             case AcceptedFrom():
                 self.reports[event.reporter] = AcceptedReport(
                     peer=event.peer,
@@ -215,13 +203,13 @@ class Collector(StateMachine):
         match message:
             case GetManifest():
                 if self.state is CollectorState.GATHERING:
-                    self._gathering.note(Address(sender, message.host, message.port), now)
+                    self._discovery.note(Address(sender, message.host, message.port), now)
                 late = self.state is not CollectorState.GATHERING and sender not in self._cluster_of
                 reply: Message = ManifestReply(self.envelope, max(now, self._deadlines.join) if late else now)
             case CallBack():
-                reply = self._gathering.call_back(Address(sender, message.host, message.port), now)
+                reply = self._discovery.call_back(Address(sender, message.host, message.port), now)
             case Push():
-                reply = self._gathering.take_record(message, now)
+                reply = self._discovery.take_record(message, now)
             case GetRoster():
                 reply = self._reply_with_roster(message, sender)
             case Report():
@@ -229,8 +217,7 @@ class Collector(StateMachine):
             case _:
                 reply = Refusal("not_for_a_learner")
         if isinstance(reply, Refusal) and not reply.retry:
-            about = f"{type(message).__name__} of {sender.hex()[:16]}: {reply.reason}"
-            self.observe(Rejected(peer=self.name, at=now, about=about))
+            self.reject(f"{type(message).__name__} of {sender.hex()[:16]}: {reply.reason}", now)
         return reply
 
     def close(self, now: float) -> None:
@@ -243,13 +230,13 @@ class Collector(StateMachine):
         self.whole = self.complete or at >= self._deadlines.report
         self._go("end")
         self._round_keys = None
-        self._gathering.end()
+        self._discovery.end()
         self._early.end()
 
     # -- signing ---------------------------------------------------------------------------------------------------
 
     def _on_join_deadline(self, now: float) -> None:
-        self._gathering.end()
+        self._discovery.end()
         signed = []
         for cluster in sorted(self._records):
             entries = sorted(self._records.members(cluster), key=lambda entry: entry.content.sort_key(entry.signer))
@@ -257,7 +244,7 @@ class Collector(StateMachine):
             try:
                 envelope, _ = rosters.make(self.opened, cluster=cluster, members=members, keys=self._keys)
             except LabelDPError as exc:  # too small for any privacy; its peers get no roster
-                self.observe(Rejected(peer=self.name, at=now, about=f"cluster {cluster}: {exc}"))
+                self.reject(f"cluster {cluster}: {exc}", now)
                 continue
             ordinals = tuple(entry.content.ordinal for entry in entries)
             signed.append(SignedRoster(cluster, envelope, ordinals, self._records.proofs(cluster)))
@@ -321,12 +308,9 @@ class Collector(StateMachine):
         roster = self.rosters.get(message.cluster)
         if roster is None:
             return Refusal("no_roster")
-        return RosterReply(roster.envelope, roster.proofs, records=self._gathering.records_for(sender, message.cluster))
+        return RosterReply(roster.envelope, roster.proofs, records=self._discovery.records_for(sender, message.cluster))
 
     # -- accepting -------------------------------------------------------------------------------------------------
-
-    def _on_closing_deadline(self, now: float) -> None:
-        self._go("closing deadline")
 
     def _take_report(self, message: Report, sender: bytes, now: float) -> Message:
         if message.round_id != self.opened.round_id:
@@ -385,6 +369,3 @@ class Collector(StateMachine):
     def complete(self) -> bool:
         """Whether all reports are accepted. The round goes on, so that peers can ask for lost receipts again."""
         return self.state is CollectorState.ACCEPTING and len(self.reports) == len(self._cluster_of)
-
-    def _on_end(self, now: float) -> None:
-        self.close(now)

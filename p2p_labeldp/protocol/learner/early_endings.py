@@ -37,11 +37,7 @@ DELIVERY_ALARM, TIMETABLE_ALARM = "deliver", "timetable"
 class EarlyEndings:
     """Sends members their rosters before the join deadline, and then a timetable with earlier deadlines.
 
-    Args:
-        machine: State machine of the learner, for timers and requests.
-        opened: The verified manifest.
-        keys: The learner's keys, which sign the timetable.
-        signed: Called with the timetable, its deadlines and ``now``, before it is sent.
+    ``signed`` is called with the timetable, its deadlines and ``now``, before it is sent.
     """
 
     def __init__(

@@ -17,11 +17,7 @@ TRIES = 8  # a silent peer may only be slow, and can be the only known one of it
 
 
 class FirstContacts:
-    """Addresses of peers whose record the learner does not have yet.
-
-    Args:
-        rng: Chooses the next addresses to ask, and the entries to replace.
-    """
+    """Addresses of peers whose record the learner does not have yet."""
 
     def __init__(self, rng: random.Random) -> None:
         self._rng = rng

@@ -12,10 +12,9 @@ from collections.abc import Callable
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ProtocolError, cause
-from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip.directory import PeerEntry, address_of, open_record
+from p2p_labeldp.protocol.gossip.directory import address_of, open_record
 from p2p_labeldp.protocol.gossip.record_set import draw_salt
 from p2p_labeldp.protocol.gossip.rendezvous import hubs, meeting_point
 from p2p_labeldp.protocol.learner.call_backs import CallBacks
@@ -46,13 +45,7 @@ SLOWEST_PULL = 4  # longest pause between requests to a cluster without new reco
 class PeerDiscovery:
     """Requests peer records until the rosters are signed.
 
-    Args:
-        machine: State machine of the learner, for timers and requests.
-        census: Collection to which the received peer records are added.
-        opened: The verified manifest.
-        keys: The learner's keys, to verify records.
-        rng: Chooses the peers to ask.
-        all_there: Called with ``now`` when joining can end early.
+    It adds them to ``census``, and calls ``all_there`` with ``now`` when joining can end early.
     """
 
     def __init__(
@@ -68,7 +61,7 @@ class PeerDiscovery:
         self._machine = machine
         self._records = census
         self._opened = opened
-        self._terms = opened.manifest
+        self._manifest = opened.manifest
         self._keys = keys
         self._rng = rng
         self._contacts = FirstContacts(rng)
@@ -125,10 +118,10 @@ class PeerDiscovery:
         for cluster in self._records:
             if self._next_pull.get(cluster, 0.0) <= now and (members := self._records.members(cluster)):
                 self._pull(address_of(self._rng.choice(members)), cluster, now)
-                pause = self._terms.gossip_period * min(1 << self._quiet.get(cluster, 0), SLOWEST_PULL)
+                pause = self._manifest.gossip_period * min(1 << self._quiet.get(cluster, 0), SLOWEST_PULL)
                 self._next_pull[cluster] = now + pause
         self._plan_ahead()
-        self._machine.set_alarm("pull", now + self._terms.gossip_period)
+        self._machine.set_alarm("pull", now + self._manifest.gossip_period)
 
     def on_final_pull(self, now: float) -> None:
         """Requests records once more before the rosters are signed.
@@ -196,7 +189,7 @@ class PeerDiscovery:
     def _end_early(self, now: float) -> None:
         """Ends the join phase if the learner has the records of ``quorum`` peers, waits for no other record, and no
         cluster is too large."""
-        if not 0 < self._terms.quorum <= len(self._records) or self._expected:
+        if not 0 < self._manifest.quorum <= len(self._records) or self._expected:
             return
         if all(len(self._records.members(cluster)) <= MAX_EARLY_MEMBERS for cluster in self._records):
             self._all_there(now)
@@ -205,13 +198,13 @@ class PeerDiscovery:
         news = 0
         for envelope in envelopes:
             try:
-                entry: PeerEntry = open_record(
+                entry = open_record(
                     envelope,
                     keys=self._keys,
                     round_id=self._opened.round_id,
-                    expires_by=self._terms.deadlines.report,
+                    expires_by=self._manifest.deadlines.report,
                     now=now,
-                    enrolment_key=self._terms.enrolment_key,
+                    enrolment_key=self._manifest.enrolment_key,
                 )
                 if self._records.knows(entry) or entry.content.cluster >= self._opened.clustering.count:
                     continue
@@ -219,8 +212,7 @@ class PeerDiscovery:
                 self._contacts.remove(entry.signer)
                 self._expected.discard(entry.signer)
             except ProtocolError as exc:
-                about = cause(exc)
-                self._machine.observe(Rejected(peer=self._machine.name, at=now, about=about))
+                self._machine.reject(cause(exc), now)
         if pulled is not None:
             self._quiet[pulled] = 0 if news else min(self._quiet.get(pulled, 0) + 1, 16)
 
@@ -235,10 +227,9 @@ class PeerDiscovery:
 
         This takes up to a second for a few hundred members. At the join deadline, that would delay all peers.
         """
-        terms = self._terms
         for cluster in self._records:
             size = len(self._records.members(cluster))
-            if self._quiet.get(cluster, 0) and size not in self._planned and size >= terms.minimum_size:
+            if self._quiet.get(cluster, 0) and size not in self._planned and size >= self._manifest.minimum_size:
                 self._planned.add(size)
-                roster.plan_for(size, terms)
+                roster.plan_for(size, self._manifest)
                 return

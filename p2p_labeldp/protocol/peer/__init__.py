@@ -1,3 +1,1 @@
 """The peer's side of a round."""
-
-from __future__ import annotations

@@ -15,7 +15,6 @@ from __future__ import annotations
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import roster, timetable
-from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -33,7 +32,7 @@ from p2p_labeldp.protocol.messages import (
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
-from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer
 from p2p_labeldp.protocol.peer.timeouts import LEAST_TIMED_SECONDS, exchange_is_shorter
 from p2p_labeldp.protocol.retries import Try
 from p2p_labeldp.protocol.stored_events import TimedBy
@@ -46,15 +45,7 @@ ALARM, RECORD_ALARM = "timetable", "own record"
 
 
 class EarlyPhases:
-    """Accepts a roster that the learner sends before the join deadline, and then a timetable with earlier deadlines.
-
-    Args:
-        peer: The peer.
-        gossip: Its gossip.
-        joining: Its join phase.
-        exchanging: Its exchange phase.
-        comparing: Spreads the proof if the learner signed two rosters or two timetables.
-    """
+    """Accepts a roster that the learner sends before the join deadline, and then a timetable with earlier deadlines."""
 
     def __init__(
         self,
@@ -110,7 +101,7 @@ class EarlyPhases:
             self._joining.end_early(now)
         if not self._joining.waits_for_records:
             self._joining.take_roster(message, "", now)
-            peer.hasten_alarm(dissemination.ALARM, now)  # if a record is missing, any member should have it
+            peer.hasten_alarm(Timer.GOSSIP, now)  # if a record is missing, any member should have it
         if peer.state is PeerState.COMMITTING:
             return Refusal("not_yet", retry=True)
         return Refusal("refused") if peer.over else Done()
@@ -197,8 +188,8 @@ class EarlyPhases:
         peer = self._peer
         peer.timetable, peer.deadlines = envelope, ends
         peer.my.closing.follow(envelope)
-        peer.my.able = peer.my.since <= peer.able_until
+        peer.my.able_to_answer_all = peer.my.since <= peer.able_until
         peer.clear_alarm(ALARM)
-        peer.set_alarm("last quarter", self._exchanging.last_quarter)
-        peer.set_alarm("exchange", ends.exchange)
-        peer.set_alarm("closing", ends.closing)
+        peer.set_alarm(Timer.LAST_QUARTER, self._exchanging.last_quarter)
+        peer.set_alarm(Timer.EXCHANGE, ends.exchange)
+        peer.set_alarm(Timer.CLOSING, ends.closing)

@@ -7,7 +7,7 @@ from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Message, Probe, Refusal
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.probes import Calls
-from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
 from p2p_labeldp.protocol.peer.timeouts import SLOWEST_AGAIN
 from p2p_labeldp.protocol.stored_events import AnsweredWith, ReadyWith, SealedFor
 
@@ -16,13 +16,7 @@ CLOSING_TIMES = 0.8  # time for gossip about ready records, in multiples of the 
 
 
 class ExchangePhase:
-    """Sends and repeats a peer's label request and probes, and answers those of others until the exchange deadline.
-
-    Args:
-        peer: The peer.
-        gossip: Spreads its ready record.
-        joining: Its join phase, which also checks the roster.
-    """
+    """Sends and repeats a peer's label request and probes, and answers those of others until the exchange deadline."""
 
     def __init__(self, *, peer: Participant, gossip: Dissemination, joining: JoinPhase) -> None:
         self._peer = peer
@@ -53,7 +47,7 @@ class ExchangePhase:
         first, last = (join + share * span for share in ASK_SHARES)
         if peer.timetable:  # early, because the phase ends sooner for members whose clock is ahead
             first, last = now, min(self.last_quarter, now + peer.patience)
-        peer.set_alarm("first ask", max(now, first + (last - first) * peer.rng.random()))
+        peer.set_alarm(Timer.FIRST_ASK, max(now, first + (last - first) * peer.rng.random()))
 
     def on_first_ask(self, now: float) -> None:
         """Sends the label request and the probes."""
@@ -61,7 +55,7 @@ class ExchangePhase:
 
     def on_ask(self, now: float) -> None:
         """Repeats the calls that have no final reply."""
-        self._calls.on_alarm(now)
+        self._calls.on_probe(now)
 
     on_probe = on_ask  # its name in version 0.1.0
 
@@ -87,8 +81,8 @@ class ExchangePhase:
         peer, exchange = self._peer, self._peer.my.exchange
         peer.spend(now)
         if isinstance(message, Probe):
-            if (box := exchange.prepare(sender)) is not None:
-                peer.persist(SealedFor(peer=peer.name, at=now, asker_id=sender, box=box))
+            if (sealed := exchange.prepare(sender)) is not None:
+                peer.persist(SealedFor(peer=peer.name, at=now, asker_id=sender, box=sealed))
             return Done()
         first = not exchange.has_answered(sender)
         answer = exchange.answer(sender, message)
@@ -109,8 +103,8 @@ class ExchangePhase:
         If it fires only after the exchange deadline, the peer may have missed requests, so it signs no ready record. A
         delay that ends before the deadline does no harm: waiting requests are answered now, and others are repeated.
         """
-        part = self._peer.my
-        part.able = part.able and now <= self._peer.deadlines.exchange
+        if now > self._peer.deadlines.exchange:
+            self._peer.my.able_to_answer_all = False
 
     def on_deadline(self, now: float) -> None:
         """Ends the exchange. If the peer could answer all requests, it signs a ready record."""
@@ -121,14 +115,14 @@ class ExchangePhase:
             else:  # no reply with a roster from the learner
                 peer.end(Outcome.UNREACHABLE, None, now)
             return
-        peer.go("exchange deadline")
-        peer.clear_alarm("first ask")
+        peer.go(Transition.EXCHANGE_DEADLINE)
+        peer.clear_alarm(Timer.FIRST_ASK)
         self._calls.end(min(now, peer.deadlines.exchange))
         exchange = peer.my.exchange
         exchange.deadline()
         # Spend the label even if no member requested it. Otherwise, joining the next round would reveal that.
         peer.spend(now)
-        if peer.my.able and self._calls.passed:
+        if peer.my.able_to_answer_all and self._calls.passed:
             silent = tuple(peer.my.silent)
             peer.persist(ReadyWith(peer=peer.name, at=now, holding=exchange.holding, silent=silent))
             peer.my.closing.declare(holding=exchange.holding)
@@ -144,8 +138,8 @@ class ExchangePhase:
     def resume_closing(self, *, holding: bool, now: float) -> None:
         """Restores the closing phase after a restart, with the same ready record."""
         peer = self._peer
-        peer.go("exchange deadline")
-        peer.clear_alarm("exchange")
+        peer.go(Transition.EXCHANGE_DEADLINE)
+        peer.clear_alarm(Timer.EXCHANGE)
         self._calls.draw()
         peer.my.exchange.deadline()
         peer.my.closing.declare(holding=holding)

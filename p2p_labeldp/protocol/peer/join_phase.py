@@ -13,14 +13,13 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, PrivacyError, ProtocolError
-from p2p_labeldp.events import Guaranteed, Met, Outcome, Reason, Rejected
+from p2p_labeldp.events import Guaranteed, Met, Outcome, Reason
 from p2p_labeldp.mechanisms import randomized_response
 from p2p_labeldp.protocol import roster
-from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.messages import AnyMessage, GetRoster, Refusal, RosterReply
 from p2p_labeldp.protocol.peer.label_ledger import Spent
-from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
 from p2p_labeldp.protocol.retries import Try
 from p2p_labeldp.protocol.roster import OpenedRoster
 from p2p_labeldp.protocol.stored_events import GatheredThese
@@ -29,13 +28,7 @@ ROSTER_SHARE = 0.4  # first part of the exchange phase, over which the requests 
 
 
 class JoinPhase:
-    """Collects peer records, then requests and checks the roster.
-
-    Args:
-        peer: The peer.
-        gossip: Its gossip.
-        accepted: Called with the roster and ``now`` when the peer accepts it.
-    """
+    """Collects peer records, then requests and checks the roster. Calls ``accepted`` with it and ``now``."""
 
     def __init__(
         self, *, peer: Participant, gossip: Dissemination, accepted: Callable[[OpenedRoster, float], None]
@@ -79,9 +72,9 @@ class JoinPhase:
         peer = self._peer
         known = {member for member, since in self._since.items() if since <= now - peer.period / 2}
         self._gathered(self._must_list | known | {peer.keys.peer_id}, now)
-        for alarm in ("snapshot", "join"):
+        for alarm in (Timer.SNAPSHOT, Timer.JOIN):
             peer.clear_alarm(alarm)
-        peer.go("join deadline")
+        peer.go(Transition.JOIN_DEADLINE)
 
     def _gathered(self, must_list: frozenset[bytes], now: float) -> None:
         peer, self._must_list = self._peer, must_list
@@ -95,9 +88,9 @@ class JoinPhase:
     def on_join_deadline(self, now: float) -> None:
         """Ends the join phase, and draws the time at which to request the roster."""
         peer = self._peer
-        peer.go("join deadline")
+        peer.go(Transition.JOIN_DEADLINE)
         span = peer.deadlines.exchange - peer.deadlines.join
-        peer.set_alarm("roster", max(now, peer.deadlines.join + span * ROSTER_SHARE * peer.rng.random()))
+        peer.set_alarm(Timer.ROSTER, max(now, peer.deadlines.join + span * ROSTER_SHARE * peer.rng.random()))
 
     def on_fetch_roster(self, now: float) -> None:
         """Requests the roster from the learner."""
@@ -136,44 +129,42 @@ class JoinPhase:
         peer, pending = self._peer, self._pending
         if pending is None:
             return
-        mates, members = peer.directory.mates, pending.members
+        known, members = peer.directory.mates, pending.members
         left_out = self._must_list - pending.member_set
         if peer.keys.peer_id not in pending.member_set:
             peer.refuse(Reason.ROSTER_MISMATCH, "roster: this peer is not in it", now)
             return
-        if not all(map(mates.has_struck, left_out)):
+        if not all(map(known.has_struck, left_out)):
             peer.refuse(Reason.ROSTER_MISMATCH, "roster: a member that this peer knew in time is not in it", now)
             return
-        entries = [entry for member in members if (entry := mates.get(member)) is not None]
+        entries = [entry for member in members if (entry := known.get(member)) is not None]
         if len(entries) < len(members):
             return  # gossip goes on for the missing records; the exchange deadline ends the wait
         order = [entry.content.sort_key(entry.signer) for entry in entries]
         if order != sorted(order):
             peer.refuse(Reason.ROSTER_MISMATCH, "roster: its members are out of order", now)
             return
-        self._check_terms(pending, now)
-
-    def _check_terms(self, pending: OpenedRoster, now: float) -> None:
-        """Recomputes the guarantee of a roster, and accepts or refuses it. The caller has checked its members."""
-        peer = self._peer
         try:
-            roster.check_guarantee(pending.roster, len(pending.members), peer.opened)
+            self._check_guarantee(pending)
         except ClusterTooSmall as exc:
-            peer.observe(Rejected(peer=peer.name, at=now, about=str(exc)))
+            peer.reject(str(exc), now)
             peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)
         except (PrivacyError, ConfigurationError) as exc:
             peer.refuse(Reason.POLICY, f"policy: {exc}", now)
         else:
             self._check_limits(pending, now)
 
+    def _check_guarantee(self, pending: OpenedRoster) -> None:
+        roster.check_guarantee(pending.roster, len(pending.members), self._peer.opened)
+
     def _check_limits(self, pending: OpenedRoster, now: float) -> None:
         """Checks the roster against the peer's privacy limits and the earlier releases of its label."""
-        peer, terms = self._peer, pending.roster
+        peer, signed = self._peer, pending.roster
         label_id, place = peer.example.label_id, peer.place_of(pending)
-        flip, classes = terms.flip_probability, len(peer.opened.label_space)
+        flip, classes = signed.flip_probability, len(peer.opened.label_space)
         about = peer.policy.against_roster(
             size=len(pending.members),
-            holding_minimum=terms.holding_minimum,
+            holding_minimum=signed.holding_minimum,
             flip_probability=flip,
             num_classes=classes,
             again=peer.ledger.elsewhere(label_id, **place),
@@ -193,11 +184,11 @@ class JoinPhase:
         self, pending: OpenedRoster, spent: Spent, now: float, *, local_epsilon: float, colluders: int = 0
     ) -> None:
         """Accepts the roster, unless ``spent``, its release together with all earlier ones, exceeds a limit."""
-        peer, terms = self._peer, pending.roster
+        peer, signed = self._peer, pending.roster
         if spent.releases > 1 and (about := peer.policy.against_all_releases(spent.local_epsilon)) is not None:
             peer.refuse(Reason.POLICY, about, now)
             return
-        peer.clear_alarm(dissemination.ALARM)
+        peer.clear_alarm(Timer.GOSSIP)
         self._accepted(pending, now)
         if not peer.study:
             peer.observe(
@@ -205,11 +196,11 @@ class JoinPhase:
                     peer=peer.name,
                     at=now,
                     size=len(pending.members),
-                    holding_minimum=terms.holding_minimum,
+                    holding_minimum=signed.holding_minimum,
                     num_classes=len(peer.opened.label_space),
-                    flip_probability=None if terms.is_for_sum else terms.flip_probability,
+                    flip_probability=None if signed.is_for_sum else signed.flip_probability,
                     epsilon=roster.met_target(pending, peer.opened),
-                    delta=terms.delta,
+                    delta=signed.delta,
                     local_epsilon=local_epsilon,
                     colluders=colluders,
                     open_to_all=peer.opened.manifest.enrolment_key is None,

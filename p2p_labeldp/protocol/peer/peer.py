@@ -12,11 +12,11 @@ from typing import Any
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError
-from p2p_labeldp.events import CALL, SHORT_ID, Event, Outcome, Reason, Rejected
+from p2p_labeldp.events import CALL, Event, Outcome, Reason
 from p2p_labeldp.protocol import admission, roster
 from p2p_labeldp.protocol.address import Address
-from p2p_labeldp.protocol.gossip import dissemination
-from p2p_labeldp.protocol.gossip.directory import PeerRecord, address_of, sign_record
+from p2p_labeldp.protocol.gossip import pace
+from p2p_labeldp.protocol.gossip.directory import address_of
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS, OpenedManifest
@@ -33,21 +33,21 @@ from p2p_labeldp.protocol.messages import (
     Push,
     Refusal,
     RosterReply,
-    Topic,
 )
 from p2p_labeldp.protocol.peer import early_phases, restart
 from p2p_labeldp.protocol.peer.early_phases import EarlyPhases
 from p2p_labeldp.protocol.peer.exchange_phase import ExchangePhase
 from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Ledger
+from p2p_labeldp.protocol.peer.own_record import OwnRecord
 from p2p_labeldp.protocol.peer.policy import Policy, disagreement
 from p2p_labeldp.protocol.peer.report_phase import ReportPhase
 from p2p_labeldp.protocol.peer.resampling import Exchange
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.roster_comparison import RosterComparison
-from p2p_labeldp.protocol.peer.state import Part, Participant, PeerState
+from p2p_labeldp.protocol.peer.state import Part, Participant, PeerState, Timer, Transition
 from p2p_labeldp.protocol.roster import OpenedRoster
-from p2p_labeldp.protocol.stored_events import Abandoned, CommittedTo, JoinedAs
+from p2p_labeldp.protocol.stored_events import Abandoned, CommittedTo
 from p2p_labeldp.randomness import Randomness
 
 __all__ = ["GRACE_SECONDS", "Peer", "PeerState"]
@@ -57,14 +57,9 @@ class Peer(Participant):
     """One peer in one round.
 
     Args:
-        opened: The verified manifest.
         example: Features and label. The label is only sent flipped and sealed.
         label_space: Classes of the peer's configuration. They are compared with the manifest's before the label is
             used.
-        keys: The peer's keys.
-        randomness: Source of the peer's random choices.
-        address: Address of this peer.
-        learner: Address of the learner.
         contacts: Addresses of the peers that it asks first to find its cluster.
         ordinal: Index of the peer in a local run; 0 in a deployment.
         study: True if it joins only local runs, False if it joins only real rounds.
@@ -124,47 +119,35 @@ class Peer(Participant):
         )
         self._past = past
         self._label_space = label_space
-        self._address = address
-        if past is not None:
-            host, port = address.host, address.port
-            sequence = past.sequence(round_id=opened.round_id, host=host, port=port, fresh=sequence)
-        record = PeerRecord(
-            round_id=opened.round_id,
-            cluster=self.cluster,
-            host=address.host,
-            port=address.port,
-            sealing_key=self._record_key(),
-            sequence=sequence,
-            expires=self.deadlines.report,
-            ordinal=ordinal,
-            enrolment=enrolment,
-        )
-        self._sequence = sequence
         self._contacts = tuple(contact for contact in contacts if contact.peer_id != keys.peer_id)
-        self._own = own = sign_record(record, keys)
-        self.directory.absorb((own,), 0.0)
+        self._started = self._silent = False
+        self._released = False  # whether the learner has said that it has all reports
+        if past is not None:
+            sequence = past.sequence(round_id=opened.round_id, host=address.host, port=address.port, fresh=sequence)
+        key = self._record_key()
+        self._own = OwnRecord(self, address, sealing_key=key, sequence=sequence, ordinal=ordinal, enrolment=enrolment)
+        self._connect_phases()
+
+    def _connect_phases(self) -> None:
         self._gossip = Dissemination(
             machine=self,
             name=self.name,
             directory=self.directory,
-            own=own,
-            round_id=opened.round_id,
-            learner=learner.peer_id,
+            own=self._own.envelope,
+            round_id=self.opened.round_id,
+            learner=self.learner.peer_id,
             contacts=self._contacts,
-            enough=opened.manifest.minimum_size,
+            enough=self.opened.manifest.minimum_size,
             period=self.period,
-            slow_until=dissemination.slow_until(opened.manifest),
+            slow_until=pace.slow_until(self.opened.manifest),
             rng=self.rng,
             on_news=self._on_news,
-            on_roster=self._compare_rosters,
-            on_proof=self._take_proof,
+            on_roster=lambda shown, now: self._comparing.compare(shown.roster, now, timetable=shown.timetable),
+            on_proof=lambda proof, now: self._comparing.take_proof(proof, now),  # noqa: PLW0108  created below
         )
-        self._started = self._silent = False
-        self._moved = False  # whether it restarted in this round with another address
-        self._announced_to = {keys.peer_id}  # peers that know the new address
         self._joining = self.JOINING(peer=self, gossip=self._gossip, accepted=self._commit)
         self._exchanging = ExchangePhase(peer=self, gossip=self._gossip, joining=self._joining)
-        self._reporting = reporting = ReportPhase(self)
+        self._reporting = ReportPhase(self)
         self._comparing = RosterComparison(peer=self, gossip=self._gossip)
         self._early = EarlyPhases(
             peer=self,
@@ -173,29 +156,23 @@ class Peer(Participant):
             exchanging=self._exchanging,
             comparing=self._comparing,
         )
-        self._released = False  # whether the learner has said that it has all reports
         self._handlers = {
-            dissemination.ALARM: self._on_gossip,
-            "snapshot": self._joining.on_snapshot,
-            "join": self._joining.on_join_deadline,
-            "roster": self._joining.on_fetch_roster,
+            Timer.GOSSIP: self._on_gossip,
+            Timer.SNAPSHOT: self._joining.on_snapshot,
+            Timer.JOIN: self._joining.on_join_deadline,
+            Timer.ROSTER: self._joining.on_fetch_roster,
             early_phases.ALARM: self._early.on_ask,
-            "first ask": self._exchanging.on_first_ask,
-            "last quarter": self._exchanging.on_last_quarter,
-            "exchange": self._on_exchange_deadline,
-            "closing": reporting.on_closing_deadline,
-            "report": reporting.on_report,
-            "end": reporting.on_end,
+            Timer.FIRST_ASK: self._exchanging.on_first_ask,
+            Timer.LAST_QUARTER: self._exchanging.on_last_quarter,
+            Timer.EXCHANGE: self._on_exchange_deadline,
+            Timer.CLOSING: self._reporting.on_closing_deadline,
+            Timer.REPORT: self._reporting.on_report,
+            Timer.END: self._reporting.on_end,
         }
 
     @classmethod
     def restore(cls, facts: Iterable[Event], **brought: Any) -> Peer:
-        """Creates a peer from its log. The module ``restart`` explains how it resumes or ends its last round.
-
-        Args:
-            facts: Its log, the oldest event first.
-            brought: Arguments of the constructor.
-        """
+        """Creates a peer from its log, oldest event first, and the arguments of the constructor. See ``restart``."""
         return cls(past=restart.read(facts), **brought)
 
     def is_newcomer(self, now: float) -> bool:
@@ -230,39 +207,22 @@ class Peer(Participant):
         self._silent = self.over  # do not send the peer record either: others would expect this peer in the roster
         if self._silent:
             return
-        self._enter(now)
+        self._own.store(now)
         if self.opened.manifest.quorum:
             self._early.send_record(now)
         self._start_timers(now)
-        self.set_alarm("snapshot", d.join - self.period / 2)
-        self.set_alarm("join", d.join)
+        self.set_alarm(Timer.SNAPSHOT, d.join - self.period / 2)
+        self.set_alarm(Timer.JOIN, d.join)
 
     def _record_key(self) -> bytes:
         return self.keys.sealing_public
 
-    def _enter(self, now: float) -> None:
-        """Stores the data of the peer record before it is sent. From now on, the peer can resume the round."""
-        self.persist(
-            JoinedAs(
-                peer=self.name,
-                at=now,
-                cluster=self.cluster,
-                id=self.keys.peer_id.hex()[:SHORT_ID],
-                round_id=self.opened.round_id,
-                label_id=self.example.label_id,
-                host=self._address.host,
-                port=self._address.port,
-                sequence=self._sequence,
-                over_by=self.opened.manifest.opened + self.deadlines.report + GRACE_SECONDS,
-            )
-        )
-
     def _start_timers(self, now: float) -> None:
         d = self.deadlines
-        self.set_alarm(dissemination.ALARM, now + self.rng.random() * self.period)
-        self.set_alarm("exchange", d.exchange)
-        self.set_alarm("closing", d.closing)
-        self.set_alarm("end", d.report + GRACE_SECONDS)
+        self.set_alarm(Timer.GOSSIP, now + self.rng.random() * self.period)
+        self.set_alarm(Timer.EXCHANGE, d.exchange)
+        self.set_alarm(Timer.CLOSING, d.closing)
+        self.set_alarm(Timer.END, d.report + GRACE_SECONDS)
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
         """Replies to a message of an authenticated sender."""
@@ -291,7 +251,7 @@ class Peer(Participant):
                 reply = Refusal("not_for_a_peer")
         if isinstance(reply, Refusal) and not reply.retry:
             refused = CALL if isinstance(message, Ask | Probe) else f"{type(message).__name__} of {sender.hex()[:16]}"
-            self.observe(Rejected(peer=self.name, at=now, about=f"{refused}: {reply.reason}"))
+            self.reject(f"{refused}: {reply.reason}", now)
         return reply
 
     @property
@@ -334,22 +294,17 @@ class Peer(Participant):
     def _on_news(self, now: float) -> None:
         self._joining.on_news(now)
         self._reporting.end_closing_early(now)
-        if self._moved and not self.over:
-            self._announce(map(address_of, self.directory.mates), now)
+        if self._own.moved and not self.over:
+            self._own.announce(map(address_of, self.directory.mates), now)
 
     def _on_exchange_deadline(self, now: float) -> None:
         self._exchanging.on_deadline(now)
         self._reporting.end_closing_early(now)  # the others' clocks may be ahead
 
-    def _compare_rosters(self, shown: RosterReply, now: float) -> None:
-        self._comparing.compare(shown.roster, now, timetable=shown.timetable)
-
-    def _take_proof(self, proof: Contradiction, now: float) -> None:
-        self._comparing.take_proof(proof, now)
-
     def _commit(self, accepted: OpenedRoster, now: float) -> None:
-        self.go("roster accepted")
+        self.go(Transition.ROSTER_ACCEPTED)
         self._take_part(accepted, now)
+        others = tuple(entry.envelope for entry in self.directory.mates if entry.envelope != self._own.envelope)
         self.persist(
             CommittedTo(
                 peer=self.name,
@@ -357,7 +312,7 @@ class Peer(Participant):
                 cluster=self.cluster,
                 size=len(accepted.members),
                 roster=accepted.envelope,
-                records=tuple(entry.envelope for entry in self.directory.mates if entry.envelope != self._own),
+                records=others,
             )
         )
         self._begin(now)
@@ -383,7 +338,7 @@ class Peer(Participant):
             since=since,
             able=since <= self.able_until,
         )
-        self.set_alarm("last quarter", self._exchanging.last_quarter)
+        self.set_alarm(Timer.LAST_QUARTER, self._exchanging.last_quarter)
         self._gossip.closing = self.part.closing
 
     # -- after a restart -------------------------------------------------------------------------------------------
@@ -411,35 +366,27 @@ class Peer(Participant):
             self.observe(past.outcome)  # published again for the program that started the peer
             return
         self._start_timers(now)
-        self._moved = self._sequence != past.joined.sequence
-        if self._moved:
-            self._enter(now)
+        self._own.moved = self._own.content.sequence != past.joined.sequence
+        if self._own.moved:
+            self._own.store(now)
         if past.committed is not None:
-            self._resume_part(past, past.committed, now)
+            self.directory.absorb(past.committed.records, 0.0)
+            self.state = PeerState.EXCHANGING
+            self._take_part(roster.reopen(past.committed.roster, keys=self.keys), past.committed.at)
+            self.clear_alarm(Timer.GOSSIP)
+            self._resume_part(past, now)
         elif now >= d.exchange or (past.gathered is None and now > self.opened.manifest.newcomers_until):
             self.end(Outcome.ABSTAINED, Reason.CRASHED, now)
         else:
-            if self._moved:
-                self._announce(self._contacts, now)
+            if self._own.moved:
+                self._own.announce(self._contacts, now)
             if past.gathered is None:
-                self.set_alarm("snapshot", d.join - self.period / 2)
+                self.set_alarm(Timer.SNAPSHOT, d.join - self.period / 2)
             else:
                 self._joining.resume(past.gathered)
-            self.set_alarm("join", d.join)
+            self.set_alarm(Timer.JOIN, d.join)
 
-    def _announce(self, others: Iterable[Address], now: float) -> None:
-        """Sends the peer's new address once to each of ``others``, which may know an old address and not ask again."""
-        for address in others:
-            if address.peer_id not in self._announced_to:
-                self._announced_to.add(address.peer_id)
-                push = Push(self.opened.round_id, Topic.DIRECTORY, (self._own,))
-                self.send(address, push, lambda *_: None, now, self.deadlines.report)
-
-    def _resume_part(self, past: Past, committed: CommittedTo, now: float) -> None:
-        self.directory.absorb(committed.records, 0.0)
-        accepted = roster.reopen(committed.roster, keys=self.keys)
-        self.state = PeerState.EXCHANGING
-        self._take_part(accepted, committed.at)
+    def _resume_part(self, past: Past, now: float) -> None:
         if past.timed is not None:
             self._early.resume(past.timed)
         self.my.exchange.resume(
@@ -448,9 +395,8 @@ class Peer(Participant):
             given={sealed.asker_id: (b"", sealed.box) for sealed in past.sealed}
             | {answer.asker_id: (answer.ask_id, answer.box) for answer in past.answers},
         )
-        self.clear_alarm(dissemination.ALARM)
-        if self._moved:
-            self._announce(map(address_of, self.directory.mates), now)
+        if self._own.moved:
+            self._own.announce(map(address_of, self.directory.mates), now)
         if past.ready is None and now <= self._exchanging.last_return:
             self._begin(now)  # it repeats all calls, because the replies were not stored
         elif past.silent is None and past.reported is None:  # not ready, or its older version sent no probes

@@ -175,16 +175,16 @@ def _against_roster(
     colluders = policy.colluders or 0
     with_colluders = f"epsilon with {colluders} colluding member{'' if colluders == 1 else 's'}"
     views = ((policy.epsilon, 0, "epsilon"), (policy.colluder_epsilon, colluders, with_colluders))
-    for limit, mates, name in views:
+    for limit, colluding, name in views:
         if limit is None or local <= limit:
             continue
         if again:
             return f"policy: {name} {local:.6g} above {limit:g}, because the label was released in another roster"
-        if mates >= size:
+        if colluding >= size:
             return f"policy: {name} above {limit:g}, because the roster has only {size} members"
         delta = planning.roster_delta(size)
         if not planning.roster_fits(
-            size, holding_minimum, flip_probability, limit, delta, colluders=mates, num_classes=num_classes
+            size, holding_minimum, flip_probability, limit, delta, colluders=colluding, num_classes=num_classes
         ):
             return f"policy: {name} above {limit:g} at delta {delta:.6g}"
     return None

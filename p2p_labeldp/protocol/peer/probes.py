@@ -57,11 +57,7 @@ def few_enough(roster: OpenedRoster, missing: int) -> bool:
 
 
 class Calls:
-    """Sends and repeats a peer's label request and probes, and notes which members confirm them.
-
-    Args:
-        peer: The peer in its exchange phase.
-    """
+    """Sends and repeats a peer's label request and probes, and notes which members confirm them."""
 
     def __init__(self, peer: Participant) -> None:
         self._peer = peer
@@ -74,8 +70,8 @@ class Calls:
         peer, roster, exchange = self._peer, self._peer.my.roster, self._peer.my.exchange
         me = peer.keys.peer_id
         if exchange.mate is None:
-            mate = exchange.draw()
-            peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.name_of(mate), mate_id=mate))
+            selected = exchange.draw()
+            peer.persist(AskedFor(peer=peer.name, at=now, mate=peer.name_of(selected), mate_id=selected))
         own = exchange.answer(me, exchange.ask())  # every peer seals it, so that a peer that needs it is no slower
         if exchange.mate == me and isinstance(own, Answer):
             self._answer = own
@@ -99,12 +95,10 @@ class Calls:
         part.probed = called[1:]
         return called
 
-    def on_alarm(self, now: float) -> None:
+    def on_probe(self, now: float) -> None:
         """Repeats the calls that are due."""
         if self._retries is not None:
             self._retries.on_beat(now)
-
-    on_probe = on_alarm  # its name in version 0.1.0
 
     def _try(self, member: bytes) -> Try | None:
         entry = self._peer.directory.find(member)

@@ -5,20 +5,15 @@ from __future__ import annotations
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Outcome, Reason, Tallied
 from p2p_labeldp.protocol import report
-from p2p_labeldp.protocol.gossip import dissemination
 from p2p_labeldp.protocol.manifest import GRACE_SECONDS
 from p2p_labeldp.protocol.messages import AnyMessage, Receipt, Refusal, Report
 from p2p_labeldp.protocol.peer import probes
-from p2p_labeldp.protocol.peer.state import Participant, PeerState
+from p2p_labeldp.protocol.peer.state import Participant, PeerState, Timer, Transition
 from p2p_labeldp.protocol.stored_events import Cleared, ReportedAs
 
 
 class ReportPhase:
-    """Decides at the closing deadline whether the peer reports, sends the report and checks the receipt.
-
-    Args:
-        peer: The peer.
-    """
+    """Decides at the closing deadline whether the peer reports, sends the report and checks the receipt."""
 
     def __init__(self, peer: Participant) -> None:
         self._peer = peer
@@ -31,12 +26,12 @@ class ReportPhase:
         """
         peer = self._peer
         if peer.timetable and peer.state is PeerState.CLOSING and peer.my.closing.complete:
-            peer.hasten_alarm("closing", now)
+            peer.hasten_alarm(Timer.CLOSING, now)
 
     def on_closing_deadline(self, now: float) -> None:
         """Draws the time of the report if this peer may report. Otherwise the peer abstains."""
         peer, exchange = self._peer, self._peer.my.exchange
-        peer.clear_alarm(dissemination.ALARM)
+        peer.clear_alarm(Timer.GOSSIP)
         ready, holding = peer.my.closing.tally()
         peer.observe(Tallied(peer=peer.name, at=now, ready=ready, holding=holding))
         reason = peer.my.closing.verdict(
@@ -48,21 +43,21 @@ class ReportPhase:
         if reason is not None:
             peer.end(Outcome.ABSTAINED, peer.my.last_failure if reason is Reason.MATE_TIMEOUT else reason, now)
             return
-        peer.go("may report")
+        peer.go(Transition.MAY_REPORT)
         closing, window = min(now, peer.deadlines.closing), peer.deadlines.report - peer.deadlines.closing
         report_at = closing + window * peer.randomness.report_delay()
         peer.persist(Cleared(peer=peer.name, at=now, report_at=report_at))
-        peer.set_alarm("report", report_at)
+        peer.set_alarm(Timer.REPORT, report_at)
 
     def resume(self, cleared: Cleared, reported: ReportedAs | None, now: float) -> None:
         """Restores the phase after a restart. A report that was sent before is sent again unchanged."""
         peer, part = self._peer, self._peer.my
-        peer.go("may report")
-        for alarm in (dissemination.ALARM, "closing"):
+        peer.go(Transition.MAY_REPORT)
+        for alarm in (Timer.GOSSIP, Timer.CLOSING):
             peer.clear_alarm(alarm)
         if reported is not None:
             part.report = Report(peer.opened.round_id, part.roster.digest, reported.sealed)
-        peer.set_alarm("report", max(now, cleared.report_at))
+        peer.set_alarm(Timer.REPORT, max(now, cleared.report_at))
 
     def on_report(self, now: float) -> None:
         """Sends the report until the learner replies. After a restart, it can exist already."""
@@ -78,7 +73,8 @@ class ReportPhase:
             )
             peer.persist(ReportedAs(peer=peer.name, at=now, sealed=part.report.sealed))
         sent = peer.learner, part.report, self._take_receipt
-        peer.request("report again", lambda: sent, now, self._latest)
+        latest = peer.opened.manifest.deadlines.report + GRACE_SECONDS  # for the learner, whatever its timetable says
+        peer.request("report again", lambda: sent, now, latest)
 
     def _take_receipt(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         peer, sent = self._peer, self._peer.my.report
@@ -97,11 +93,6 @@ class ReportPhase:
                 peer.end(Outcome.INVALID, Reason.BAD_BOX, now)
             case Refusal(retry=False):
                 peer.end(Outcome.FAILED, Reason.NO_RECEIPT, now)
-
-    @property
-    def _latest(self) -> float:
-        """Until when the learner accepts reports, whatever its timetable says."""
-        return self._peer.opened.manifest.deadlines.report + GRACE_SECONDS
 
     def on_end(self, now: float) -> None:
         """Ends the round without a receipt."""

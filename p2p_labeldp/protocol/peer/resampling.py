@@ -9,13 +9,6 @@ also prepared for a member that only probes this peer.
 *Requesting.* The peer selects one member uniformly from the roster, possibly itself. It repeats the request until the
 member answers or the exchange ends. It never selects a second member: after a failure, the choice would not be uniform.
 
-    state     event     next
-    IDLE      drawn     ASKING
-    ASKING    box       HOLDING
-    ASKING    deadline  EMPTY
-    IDLE      deadline  EMPTY
-    HOLDING   deadline  HOLDING
-
 Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy via clustering", arXiv 2110.02159,
 Algorithm 2.
 """
@@ -25,6 +18,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Mapping
 from enum import Enum, auto
+from typing import Literal
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example
@@ -59,11 +53,6 @@ class Exchange:
     """Exchange of labels from the view of one peer.
 
     Args:
-        roster: The accepted roster.
-        example: The peer's example. Its label is only sent flipped and sealed.
-        num_classes: Size of the label space.
-        keys: The peer's keys.
-        randomness: Source of the peer's random choices.
         round_key: The learner's HPKE key for this round, 32 bytes.
         flipped: The flipped label, if it was drawn before a restart.
     """
@@ -91,7 +80,7 @@ class Exchange:
         self._flipped = flipped
         self._given: dict[bytes, tuple[bytes, bytes]] = {}  # member -> (id of its request or b"", sealed label)
 
-    def _go(self, event: str) -> None:
+    def _go(self, event: Literal["drawn", "box", "deadline"]) -> None:
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
     def flip(self) -> int:
@@ -143,20 +132,20 @@ class Exchange:
         if refusal is not None:
             return refusal
         self.prepare(asker)
-        ask_id, box = self._given[asker]
+        ask_id, sealed = self._given[asker]
         if ask_id and ask_id != ask.ask_id:
             return Refusal("second_ask")
-        self._given[asker] = (ask.ask_id, box)
-        return Answer(box)
+        self._given[asker] = (ask.ask_id, sealed)
+        return Answer(sealed)
 
     def prepare(self, asker: bytes) -> bytes | None:
         """Seals the flipped label for a member and returns it. Returns None if it was sealed before."""
         if asker in self._given:
             return None
         info = answer_info(self._roster.roster.round_id, self._roster.digest, asker)
-        box = self._keys.seal(self._round_key, bytes([self.flip()]), info=info)
-        self._given[asker] = (b"", box)
-        return box
+        sealed = self._keys.seal(self._round_key, bytes([self.flip()]), info=info)
+        self._given[asker] = (b"", sealed)
+        return sealed
 
     def draw(self) -> bytes:
         """Selects a member uniformly from the roster, possibly the peer itself."""

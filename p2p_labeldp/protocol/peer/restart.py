@@ -95,11 +95,7 @@ class Past:
     def sequence(self, *, round_id: bytes, host: str, port: int, fresh: int) -> int:
         """Returns the sequence number of the peer's next record: the same for the same content, otherwise a higher one.
 
-        Args:
-            round_id: Round of the record.
-            host: Current host of the peer.
-            port: Current port of the peer.
-            fresh: Number that a new peer would use. It can be lower than earlier ones if the clock was set back.
+        ``fresh`` is the number that a new peer would use. It can be lower than earlier ones if the clock was set back.
         """
         joined = self.joined
         if (joined.round_id, joined.host, joined.port) == (round_id, host, port):

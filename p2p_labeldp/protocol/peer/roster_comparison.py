@@ -11,12 +11,7 @@ from p2p_labeldp.protocol.peer.state import Participant
 
 
 class RosterComparison:
-    """Compares the peer's roster with those of other members.
-
-    Args:
-        peer: The peer.
-        gossip: Sends the proof to other members.
-    """
+    """Compares the peer's roster with those of other members."""
 
     def __init__(self, *, peer: Participant, gossip: Dissemination) -> None:
         self._peer = peer

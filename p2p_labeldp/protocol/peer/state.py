@@ -17,13 +17,14 @@ length.
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from enum import Enum, auto
+from enum import Enum, StrEnum, auto
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.data.labels import Example
 from p2p_labeldp.errors import ProtocolError, cause
-from p2p_labeldp.events import Ended, Name, Outcome, Reason, Rejected
+from p2p_labeldp.events import Ended, Name, Outcome, Reason
 from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.gossip import pace
 from p2p_labeldp.protocol.gossip.directory import Directory
 from p2p_labeldp.protocol.gossip.ready_records import ReadyRecords
 from p2p_labeldp.protocol.machine import after
@@ -49,12 +50,37 @@ class PeerState(Enum):
     ENDED = auto()
 
 
+class Transition(StrEnum):
+    """Cause of a change of a peer's state."""
+
+    JOIN_DEADLINE = "join deadline"
+    ROSTER_ACCEPTED = "roster accepted"
+    EXCHANGE_DEADLINE = "exchange deadline"
+    MAY_REPORT = "may report"
+    OUTCOME = "outcome"
+
+
+class Timer(StrEnum):
+    """Timers that a peer's phases share. Those that are due at the same time fire in the order of their values."""
+
+    GOSSIP = pace.ALARM
+    SNAPSHOT = "snapshot"
+    JOIN = "join"
+    ROSTER = "roster"
+    FIRST_ASK = "first ask"
+    LAST_QUARTER = "last quarter"
+    EXCHANGE = "exchange"
+    CLOSING = "closing"
+    REPORT = "report"
+    END = "end"
+
+
 TRANSITIONS: dict[tuple[PeerState, str], PeerState] = {
-    (PeerState.JOINING, "join deadline"): PeerState.COMMITTING,
-    (PeerState.COMMITTING, "roster accepted"): PeerState.EXCHANGING,
-    (PeerState.EXCHANGING, "exchange deadline"): PeerState.CLOSING,
-    (PeerState.CLOSING, "may report"): PeerState.REPORTING,
-    **{(state, "outcome"): PeerState.ENDED for state in PeerState if state is not PeerState.ENDED},
+    (PeerState.JOINING, Transition.JOIN_DEADLINE): PeerState.COMMITTING,
+    (PeerState.COMMITTING, Transition.ROSTER_ACCEPTED): PeerState.EXCHANGING,
+    (PeerState.EXCHANGING, Transition.EXCHANGE_DEADLINE): PeerState.CLOSING,
+    (PeerState.CLOSING, Transition.MAY_REPORT): PeerState.REPORTING,
+    **{(state, Transition.OUTCOME): PeerState.ENDED for state in PeerState if state is not PeerState.ENDED},
 }
 
 
@@ -65,29 +91,27 @@ class Part:
     roster: OpenedRoster
     exchange: Exchange
     closing: ReadyRecords
-    able: bool  # whether the peer could answer all label requests: it had its roster in time and was not suspended
+    able: bool  # the released name of ``able_to_answer_all``
     report: Report | None = None
     last_failure: Reason = Reason.MATE_TIMEOUT
     silent: list[bytes] = field(default_factory=list)  # called members that have not confirmed their call
     since: float = 0.0  # when the roster was accepted
     probed: list[bytes] | None = None  # without the stand-in; None before the first calls
 
+    @property
+    def able_to_answer_all(self) -> bool:
+        """Whether the peer could answer all label requests: it had its roster in time and was not suspended."""
+        return self.able
+
+    @able_to_answer_all.setter
+    def able_to_answer_all(self, able: bool) -> None:
+        self.able = able
+
 
 class Participant(RetryingMachine):
-    """Setup and state of a peer in a round. ``Peer`` adds the phases.
+    """Setup and state of a peer in a round. ``Peer`` adds the phases, and explains the arguments.
 
-    Args:
-        opened: The verified manifest.
-        example: Features and label. The label is only sent flipped and sealed.
-        keys: The peer's keys.
-        randomness: Source of the peer's random choices.
-        learner: Address of the learner.
-        name: The peer's name in events.
-        cluster: Its cluster.
-        study: True if it joins only local runs, False if it joins only real rounds.
-        policy: Its privacy limits.
-        ledger: Earlier releases of its labels.
-        enrolment_key: Id of the key that must have enrolled the signers of peer records; None for open rounds.
+    ``enrolment_key`` is the id of the key that must have enrolled the signers of peer records; None for open rounds.
     """
 
     def __init__(
@@ -143,17 +167,13 @@ class Participant(RetryingMachine):
         assert self.part is not None
         return self.part
 
-    def go(self, event: str) -> None:
-        """Moves to the state that the table ``TRANSITIONS`` gives for ``event``.
-
-        Raises:
-            LocalProtocolError: The table does not allow the event in this state, which stays unchanged.
-        """
+    def go(self, event: Transition) -> None:
+        """Moves to the next state in ``TRANSITIONS``. Raises ``LocalProtocolError`` if there is none."""
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
     def end(self, outcome: Outcome, reason: Reason | None, now: float, *, receipt: bytes = b"") -> None:
         """Ends the round for this peer and erases everything about the exchange."""
-        self.go("outcome")
+        self.go(Transition.OUTCOME)
         self.outcome = Ended(peer=self.name, at=now, outcome=outcome, reason=reason)
         round_id = self.opened.round_id
         self.persist(
@@ -165,12 +185,12 @@ class Participant(RetryingMachine):
 
     def refuse(self, reason: Reason, about: str, now: float) -> None:
         """Refuses the round. ``about`` says why."""
-        self.observe(Rejected(peer=self.name, at=now, about=about))
+        self.reject(about, now)
         self.end(Outcome.REFUSED, reason, now)
 
     def mistrust(self, exc: ProtocolError, now: float) -> None:
         """Records that an invalid message was rejected."""
-        self.observe(Rejected(peer=self.name, at=now, about=cause(exc)))
+        self.reject(cause(exc), now)
 
     def name_of(self, peer_id: bytes) -> Name:
         """Returns the name by which events refer to a member: its index in a local run, otherwise its id in hex."""

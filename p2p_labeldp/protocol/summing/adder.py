@@ -48,7 +48,6 @@ class Adder:
     """The learner's side of one masked sum. At the end, ``total`` has the sum, or ``failure`` says why there is none.
 
     Args:
-        terms: Parameters of the sum.
         keys: The learner's keys, which sign the lists of members.
         round_keys: Keys of this round, which decrypt masked vectors and secret shares.
         dimension: Number of public features that each member sends beside its masked vector.

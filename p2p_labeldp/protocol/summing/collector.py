@@ -44,11 +44,7 @@ def collector_for(opened: OpenedManifest) -> type[Collector]:
 
 
 class SumCollector(Collector):
-    """The learner in one round of masked counts.
-
-    Args:
-        brought: The arguments of ``Collector``.
-    """
+    """The learner in one round of masked counts. It takes the arguments of ``Collector``."""
 
     def __init__(self, **brought: Any) -> None:
         super().__init__(**brought)
@@ -123,13 +119,13 @@ class SumCollector(Collector):
         super()._enter(signed)
         group, roster, ends = signed.cluster, self.rosters[signed.cluster], self._deadlines
         try:
-            terms = counts.terms_of(self.opened, roster=roster.digest, members=roster.members)
+            parameters = counts.terms_of(self.opened, roster=roster.digest, members=roster.members)
         except (ClusterTooSmall, ConfigurationError) as exc:  # its members do not accept the roster
             self.observe(Rejected(peer=self.name, about=f"group {group}: {exc}"))
             return
         assert self._round_keys is not None
         self._sums[group] = GroupSum(
-            Adder(terms, keys=self._keys, round_keys=self._round_keys, dimension=self.opened.clustering.dimension),
+            Adder(parameters, keys=self._keys, round_keys=self._round_keys, dimension=self.opened.clustering.dimension),
             machine=self,
             group=group,
             addresses=self._addresses,

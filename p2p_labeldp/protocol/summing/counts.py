@@ -16,15 +16,15 @@ def mechanism_of(opened: OpenedManifest) -> MaskedCounts:
     Raises:
         ConfigurationError: Its epsilon is out of range.
     """
-    terms = opened.manifest
-    assert terms.masking is not None
-    assert terms.target_epsilon is not None
+    manifest = opened.manifest
+    assert manifest.masking is not None
+    assert manifest.target_epsilon is not None
     return MaskedCounts.calibrated(
-        num_classes=len(terms.classes),
-        epsilon=terms.target_epsilon,
-        tolerated_loss=terms.tolerated_loss,
-        colluding_share=terms.masking.colluding_share,
-        one_group=terms.masking.one_group,
+        num_classes=len(manifest.classes),
+        epsilon=manifest.target_epsilon,
+        tolerated_loss=manifest.tolerated_loss,
+        colluding_share=manifest.masking.colluding_share,
+        one_group=manifest.masking.one_group,
     )
 
 

@@ -11,7 +11,6 @@ from functools import partial
 from itertools import pairwise
 
 from p2p_labeldp.errors import ProtocolError, cause
-from p2p_labeldp.events import Rejected
 from p2p_labeldp.protocol import wire
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine
@@ -30,8 +29,6 @@ class GroupSum:
     """Sends the learner's requests for the masked sum of one group. Call ``tick`` a few times in each protocol step.
 
     Args:
-        adder: Creates the requests, checks the replies and computes the sum.
-        machine: State machine of the learner, for requests and events.
         group: Number of the group, in stored events.
         addresses: Current address of each member, by id.
         deadlines: Latest end of each of the four steps.
@@ -98,8 +95,7 @@ class GroupSum:
             self.adder.take(place, reply)
         except ProtocolError as exc:
             why = reply.reason if isinstance(reply, Refusal) else cause(exc)
-            about = f"member {self.adder.terms.members[place].hex()[:16]} counts as missing: {why}"
-            machine.observe(Rejected(peer=machine.name, at=now, about=about))
+            machine.reject(f"member {self.adder.terms.members[place].hex()[:16]} counts as missing: {why}", now)
         else:
             machine.persist(
                 Replied(peer=machine.name, at=now, group=self._group, place=place, reply=wire.encode(reply))

@@ -35,12 +35,10 @@ class SumTerms:
     """Public parameters of one sum.
 
     Args:
-        round_id: Id of the round.
         roster: Digest of the group's roster.
         members: The members' ids, in the roster's order.
         group: Size of the group, minimum number of summed members, and number of confirmations needed.
         length: Length of each member's vector.
-        learner: Id of the learner.
         round_key: Public key for which vectors and opened shares are sealed, so that only the learner gets the sum.
     """
 

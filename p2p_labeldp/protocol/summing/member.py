@@ -48,8 +48,6 @@ class Member:
     Each step raises a ``RemoteProtocolError`` if the learner's request must be refused.
 
     Args:
-        terms: Parameters of the sum.
-        keys: The member's keys.
         secret: 32 bytes from which its mask key, seed and shares derive.
         channels: The secret that it shares with each member, by roster index.
     """

@@ -17,10 +17,9 @@ import msgspec
 
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums
-from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, ProtocolError
-from p2p_labeldp.events import Event, Outcome, Reason, Rejected
-from p2p_labeldp.protocol import report, roster, wire
-from p2p_labeldp.protocol.gossip import dissemination
+from p2p_labeldp.errors import PrivacyError, ProtocolError
+from p2p_labeldp.events import Event, Outcome, Reason
+from p2p_labeldp.protocol import report, wire
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
     Ask,
@@ -41,9 +40,9 @@ from p2p_labeldp.protocol.peer.join_phase import JoinPhase
 from p2p_labeldp.protocol.peer.label_ledger import Spent, total
 from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
-from p2p_labeldp.protocol.peer.state import PeerState
+from p2p_labeldp.protocol.peer.state import Timer
 from p2p_labeldp.protocol.roster import OpenedRoster
-from p2p_labeldp.protocol.stored_events import CommittedTo, JoinedAs, ReportedAs, Summed, TookList
+from p2p_labeldp.protocol.stored_events import JoinedAs, ReportedAs, Summed, TookList
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 
@@ -53,31 +52,26 @@ Request = GetDeal | Dealers | Summands | Confirmations | Receipt | NoSum
 class JoiningGroup(JoinPhase):
     """Join phase of a round of masked counts: checks the roster against the parameters of a masked sum."""
 
-    def _check_terms(self, pending: OpenedRoster, now: float) -> None:
-        peer = self._peer
-        try:
-            terms = counts.terms_of(peer.opened, roster=pending.digest, members=pending.members)
-        except ClusterTooSmall as exc:
-            peer.observe(Rejected(peer=peer.name, at=now, about=str(exc)))
-            peer.end(Outcome.ABSTAINED, Reason.CLUSTER_TOO_SMALL, now)
-            return
-        except ConfigurationError as exc:
-            peer.refuse(Reason.POLICY, f"policy: {exc}", now)
-            return
-        if not pending.roster.is_for_sum or pending.roster.holding_minimum != terms.group.minimum:
-            peer.refuse(Reason.POLICY, "policy: the roster's parameters are not those of a masked sum", now)
-        elif about := peer.policy.against_sum(counts.mechanism_of(peer.opened), terms.group):
+    def _check_guarantee(self, pending: OpenedRoster) -> None:
+        group = counts.terms_of(self._peer.opened, roster=pending.digest, members=pending.members).group
+        if not pending.roster.is_for_sum or pending.roster.holding_minimum != group.minimum:
+            raise PrivacyError("the roster's parameters are not those of a masked sum")
+
+    def _check_limits(self, pending: OpenedRoster, now: float) -> None:
+        peer, mechanism = self._peer, counts.mechanism_of(self._peer.opened)
+        group = counts.terms_of(peer.opened, roster=pending.digest, members=pending.members).group
+        if about := peer.policy.against_sum(mechanism, group):
             peer.refuse(Reason.POLICY, about, now)
-        else:
-            assert peer.opened.manifest.target_epsilon is not None
-            local = masked_sums.local_epsilon(counts.mechanism_of(peer.opened), terms.group)
-            before = peer.ledger.spent(peer.example.label_id, num_classes=len(peer.opened.label_space))
-            spent = Spent(
-                releases=before.releases + 1,
-                epsilon=total(before.epsilon, peer.opened.manifest.target_epsilon),
-                local_epsilon=total(before.local_epsilon, local),
-            )
-            self._accept_within_total(pending, spent, now, local_epsilon=local, colluders=terms.group.colluders)
+            return
+        assert peer.opened.manifest.target_epsilon is not None
+        local = masked_sums.local_epsilon(mechanism, group)
+        before = peer.ledger.spent(peer.example.label_id, num_classes=len(peer.opened.label_space))
+        spent = Spent(
+            releases=before.releases + 1,
+            epsilon=total(before.epsilon, peer.opened.manifest.target_epsilon),
+            local_epsilon=total(before.local_epsilon, local),
+        )
+        self._accept_within_total(pending, spent, now, local_epsilon=local, colluders=group.colluders)
 
 
 class SummingPeer(Peer):
@@ -206,8 +200,8 @@ class SummingPeer(Peer):
 
     def _start_timers(self, now: float) -> None:
         super()._start_timers(now)
-        self.clear_alarm("closing")
-        self._handlers["end"] = self.close
+        self.clear_alarm(Timer.CLOSING)
+        self._handlers[Timer.END] = self.close
 
     def _on_exchange_deadline(self, now: float) -> None:
         if self._member is None:
@@ -226,11 +220,7 @@ class SummingPeer(Peer):
             channels=channels(channel_key(secret, self.opened.round_id), others),
         )
 
-    def _resume_part(self, past: Past, committed: CommittedTo, now: float) -> None:
-        self.directory.absorb(committed.records, 0.0)
-        self.clear_alarm(dissemination.ALARM)
-        self.state = PeerState.EXCHANGING
-        self._take_part(roster.reopen(committed.roster, keys=self.keys), committed.at)
+    def _resume_part(self, past: Past, now: float) -> None:
         assert self._member is not None
         for taken in past.lists:
             match wire.decode(taken.request):

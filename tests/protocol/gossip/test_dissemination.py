@@ -4,7 +4,8 @@ import pytest
 from protocol.little_round import Hand, address, keys, peer, record
 
 from p2p_labeldp.protocol.gossip import dissemination, other_clusters
-from p2p_labeldp.protocol.gossip.dissemination import FEW_MATES, HUB_VISITS, JITTER
+from p2p_labeldp.protocol.gossip.dissemination import FEW_MATES, HUB_VISITS
+from p2p_labeldp.protocol.gossip.pace import JITTER
 from p2p_labeldp.protocol.messages import Contact, Digest, Offer, Place, Topic
 
 MATES = range(2, 12)
@@ -27,7 +28,7 @@ def asked(*, knows=(), contacts=(), hub=HUB, seed=1, reply=nothing, until=15.0):
     hand = Hand(peer(1, contacts=tuple(address(i) for i in contacts), seed=seed))
     hand.start()
     hand.machine._gossip._point = keys(hub).peer_id
-    hand.machine._gossip._strangers._point = keys(hub).peer_id
+    hand.machine._gossip._other_clusters._point = keys(hub).peer_id
     if knows:
         hand.tell(*(record(i) for i in knows), now=0.0)
     asked, now = [], 0.0

@@ -1,0 +1,73 @@
+"""When a peer gossips.
+
+Each tick without new records doubles the pause, up to a few periods, and new records restore the normal pace. So there
+is almost no traffic once all members know all records, but a late peer still spreads its record quickly.
+
+If joining can end early, the learner sends the members' records with the roster. Then gossip is slow until shortly
+before the join deadline.
+"""
+
+from __future__ import annotations
+
+import random
+from dataclasses import dataclass
+
+from p2p_labeldp.protocol.machine import StateMachine
+from p2p_labeldp.protocol.manifest import Manifest
+
+SLOWEST = 3  # longest pause between exchanges without new records, in periods
+JITTER = 0.75, 1.25  # random factor of each pause
+FIRST_TICK_PERIODS = 1.5  # periods over which a phase's first exchanges are spread; all go to the same few hubs
+TICKS_A_PHASE = 9  # about six exchanges bring all new records to all members
+LAST_PERIODS = 12  # slow gossip ends this many periods before the join deadline
+# Shortest pause, in multiples of the time that the last exchanges took. Without it, 455 peers on a busy computer sent
+# 72,611 messages, and none reported.
+BUSY_TIMES = 4.0
+ALARM = "gossip"
+
+
+def slow_until(manifest: Manifest) -> float:
+    """Returns until when peers gossip at a reduced rate, in seconds since the round opened; 0 without a quorum."""
+    return manifest.deadlines.join - LAST_PERIODS * manifest.gossip_period if manifest.quorum else 0.0
+
+
+@dataclass(slots=True, kw_only=True)
+class Pace:
+    """Sets the gossip timer of a peer's state machine."""
+
+    machine: StateMachine
+    rng: random.Random
+    period: float  # seconds between exchanges at the normal pace
+    slow_until: float
+    quiet: int = 0  # ticks since the last new record
+    reply_seconds: float = 0.0  # time that the last exchanges took, on average
+    busy_times: float = BUSY_TIMES
+
+    def wait(self, now: float, periods: int = 1) -> None:
+        """Sets the next tick about so many periods from now."""
+        self.machine.set_alarm(ALARM, now + self._jitter(periods))
+
+    def slow_down(self, now: float, *, allowed: bool) -> None:
+        """Sets the next tick. If it is ``allowed``, the pause is twice as long as the last one."""
+        periods = min(1 << self.quiet, SLOWEST) if allowed else 1
+        self.quiet = min(self.quiet + 1, SLOWEST)
+        self.wait(now, SLOWEST if now < self.slow_until else periods)
+
+    def hasten(self, now: float) -> None:
+        """Brings the next tick forward to about one period from now."""
+        self.machine.hasten_alarm(ALARM, now + self._jitter(1))
+
+    def restore(self, now: float) -> None:
+        """Returns to the normal pace, because there are new records."""
+        self.quiet = 0
+        if now >= self.slow_until:
+            self.hasten(now)
+
+    def fit(self, now: float, *, within: float) -> None:
+        """Speeds gossip up, if necessary, so that all records can spread in ``within`` seconds."""
+        self.quiet = 0
+        self.period = min(self.period, within / TICKS_A_PHASE)
+        self.machine.set_alarm(ALARM, now + self.rng.random() * FIRST_TICK_PERIODS * self.period)
+
+    def _jitter(self, periods: int) -> float:
+        return max(periods * self.period, self.busy_times * self.reply_seconds) * self.rng.uniform(*JITTER)

@@ -1,0 +1,63 @@
+"""The signed record by which others know a peer, and its announcement after a restart at another address."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from p2p_labeldp.events import SHORT_ID
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.gossip.directory import PeerRecord, sign_record
+from p2p_labeldp.protocol.manifest import GRACE_SECONDS
+from p2p_labeldp.protocol.messages import Push, Topic
+from p2p_labeldp.protocol.peer.state import Participant
+from p2p_labeldp.protocol.stored_events import JoinedAs
+
+
+class OwnRecord:
+    """Signs a peer's record, and adds it to the peer's directory. ``PeerRecord`` explains the arguments."""
+
+    def __init__(
+        self, peer: Participant, address: Address, *, sealing_key: bytes, sequence: int, ordinal: int, enrolment: bytes
+    ) -> None:
+        self.content = PeerRecord(
+            round_id=peer.opened.round_id,
+            cluster=peer.cluster,
+            host=address.host,
+            port=address.port,
+            sealing_key=sealing_key,
+            sequence=sequence,
+            expires=peer.deadlines.report,
+            ordinal=ordinal,
+            enrolment=enrolment,
+        )
+        self.envelope = sign_record(self.content, peer.keys)
+        self.moved = False  # whether the peer restarted in this round with another address
+        self._peer = peer
+        self._announced_to = {peer.keys.peer_id}
+        peer.directory.absorb((self.envelope,), 0.0)
+
+    def store(self, now: float) -> None:
+        """Stores the data of the record before it is sent. From now on, the peer can resume the round."""
+        peer, record = self._peer, self.content
+        peer.persist(
+            JoinedAs(
+                peer=peer.name,
+                at=now,
+                cluster=record.cluster,
+                id=peer.keys.peer_id.hex()[:SHORT_ID],
+                round_id=record.round_id,
+                label_id=peer.example.label_id,
+                host=record.host,
+                port=record.port,
+                sequence=record.sequence,
+                over_by=peer.opened.manifest.opened + peer.deadlines.report + GRACE_SECONDS,
+            )
+        )
+
+    def announce(self, others: Iterable[Address], now: float) -> None:
+        """Sends the record once to each of ``others``, which may know an old address and not ask again."""
+        for address in others:
+            if address.peer_id not in self._announced_to:
+                self._announced_to.add(address.peer_id)
+                push = Push(self.content.round_id, Topic.DIRECTORY, (self.envelope,))
+                self._peer.send(address, push, lambda *_: None, now, self._peer.deadlines.report)
