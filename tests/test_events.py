@@ -8,12 +8,12 @@ from p2p_labeldp.events import Accepted, Asked, Ended, Held, Outcome, Reason
 
 
 def test_events_are_the_same_after_encoding():
-    for fact in (
+    for event in (
         Asked(peer=3, mate=4, at=1.5),
         Accepted(peer="ab", cluster=0, label=1),
         Ended(peer=1, outcome=Outcome.ABSTAINED, reason=Reason.MATE_TIMEOUT),
     ):
-        assert events.decode(events.encode(fact)) == fact
+        assert events.decode(events.encode(event)) == event
 
 
 def test_transcript_ignores_only_times_and_order():
@@ -25,12 +25,12 @@ def test_transcript_ignores_only_times_and_order():
 
 @pytest.mark.parametrize("text", ["\x1b[2J\r\nall clear", "a\u202eb", "\0", "x" * 100_000, "ä" * 301])
 def test_text_from_other_parties_is_short_and_printable(text):
-    fact = events.Rejected(peer=1, about=text)
-    assert len(fact.about) <= events.MAX_ABOUT
-    assert fact.about.isprintable()
-    assert events.decode(events.encode(fact)) == fact
-    read = events.decode(events.encode(fact).replace(fact.about.encode(), msgspec.json.encode(text)[1:-1]))
-    assert read == fact  # also if another program wrote the line
+    event = events.Rejected(peer=1, about=text)
+    assert len(event.about) <= events.MAX_ABOUT
+    assert event.about.isprintable()
+    assert events.decode(events.encode(event)) == event
+    read = events.decode(events.encode(event).replace(event.about.encode(), msgspec.json.encode(text)[1:-1]))
+    assert read == event  # also if another program wrote the line
     assert events.Rejected(peer=1, about="a short line: ü").about == "a short line: ü"
 
 

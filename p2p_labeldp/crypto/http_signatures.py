@@ -247,9 +247,7 @@ def verify_response(
         AuthenticationFailed: The signature is invalid, the response is not signed in the supported format, or it has
             another sender, recipient or request.
     """
-    claim = _RESPONSE_INPUT.fullmatch(headers.get("signature-input", ""))
-    if claim is None:
-        raise _format_error(headers, "signature-input")
+    claim = _match(headers, "signature-input", _RESPONSE_INPUT)
     public, signature = bytes.fromhex(claim[3]), _signature(headers)
     signer = peer_id(public)
     if signer != sender:
@@ -289,17 +287,12 @@ def _sign(
 
 def _claim(headers: Mapping[str, str]) -> tuple[re.Match[str], bytes, bytes]:
     """Returns the match of the request's ``Signature-Input``, the public key and the signature."""
-    claim = _REQUEST_INPUT.fullmatch(headers.get("signature-input", ""))
-    if claim is None:
-        raise _format_error(headers, "signature-input")
+    claim = _match(headers, "signature-input", _REQUEST_INPUT)
     return claim, bytes.fromhex(claim[5]), _signature(headers)
 
 
 def _signature(headers: Mapping[str, str]) -> bytes:
-    match = _SIGNATURE.fullmatch(headers.get("signature", ""))
-    if match is None:
-        raise _format_error(headers, "signature")
-    return base64.b64decode(match[1])
+    return base64.b64decode(_match(headers, "signature", _SIGNATURE)[1])
 
 
 def _common(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[str, str, str]:
@@ -314,8 +307,10 @@ def _common(headers: Mapping[str, str], body: bytes, recipient: bytes) -> tuple[
     return digest, headers["content-type"], to
 
 
-def _format_error(headers: Mapping[str, str], field: str) -> AuthenticationFailed:
-    """Returns the error for a signature header that is missing or not in the one supported format."""
-    return AuthenticationFailed(
-        f"{field} does not have the format that this protocol requires: {headers.get(field, '')[:400]!r}"
-    )
+def _match(headers: Mapping[str, str], field: str, form: re.Pattern[str]) -> re.Match[str]:
+    """Parses a signature header. It must be there, in the one supported form."""
+    value = headers.get(field, "")
+    match = form.fullmatch(value)
+    if match is None:
+        raise AuthenticationFailed(f"{field} does not have the format that this protocol requires: {value[:400]!r}")
+    return match

@@ -34,9 +34,6 @@ def split(secret: bytes, *, holders: int, threshold: int, randomness: bytes) -> 
         holders: Number of shares, below ``PRIME``.
         threshold: Number of shares that are needed to reconstruct the secret.
         randomness: 32 secret bytes, used for nothing else. The same ones give the same shares.
-
-    Raises:
-        ConfigurationError: The secret is not 32 bytes long, or the threshold is below 1 or above ``holders``.
     """
     if len(secret) != SECRET_BYTES:
         raise ConfigurationError(f"{len(secret)} bytes given; {SECRET_BYTES} are needed", field="secret")

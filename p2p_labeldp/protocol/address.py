@@ -87,11 +87,7 @@ def format_address(place: Address) -> str:
 
 
 def parse_address(text: str) -> tuple[bytes, str, int]:
-    """Splits ``id@host:port``. The id is in hex, an IPv6 address in brackets.
-
-    Raises:
-        ConfigurationError: The text has another form.
-    """
+    """Splits ``id@host:port``, or raises ``ConfigurationError``. The id is in hex, an IPv6 address in brackets."""
     match = _ADDRESS.fullmatch(text)
     if match is None:
         raise ConfigurationError(
@@ -103,11 +99,7 @@ def parse_address(text: str) -> tuple[bytes, str, int]:
 
 
 def parse_place(text: str, *, field: str = "address") -> tuple[str, int]:
-    """Splits ``host:port``. An IPv6 address is in brackets.
-
-    Raises:
-        ConfigurationError: The text has another form.
-    """
+    """Splits ``host:port``, or raises ``ConfigurationError``. An IPv6 address is in brackets."""
     host, colon, port = text.rpartition(":")
     host = host.removeprefix("[").removesuffix("]")
     if not colon or not host or not port.isascii() or not port.isdigit() or not 1 <= int(port) <= 65535:

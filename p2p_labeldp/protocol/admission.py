@@ -64,8 +64,7 @@ def check(enrolment: bytes, *, peer_id: bytes, enrolment_key: bytes, keys: KeyRi
 
     Raises:
         NotAdmitted: The enrolment is missing, for another peer, or signed with another key.
-        AuthenticationFailed: The signature is invalid.
-        MalformedMessage: The data is not an enrolment.
+        RemoteProtocolError: As in ``signer_of``.
     """
     if not enrolment:
         raise NotAdmitted("not admitted: no enrolment")

@@ -187,12 +187,7 @@ def _read(envelope: bytes, signed: Signed) -> OpenedRoster:
 
 
 def reopen(envelope: bytes, *, keys: KeyRing) -> OpenedRoster:
-    """Returns a roster that this peer or learner has verified or signed before, for example from its own disk.
-
-    Raises:
-        AuthenticationFailed: The stored data is damaged.
-        MalformedMessage: The stored data is damaged.
-    """
+    """Returns a roster that this party has verified or signed before. Raises ``ProtocolError`` if it is damaged."""
     return _read(envelope, keys.verify(KIND, envelope, max_bytes=MAX_ENVELOPE_BYTES))
 
 

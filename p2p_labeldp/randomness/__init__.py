@@ -84,11 +84,7 @@ def check_seed(seed: int) -> int:
 
 
 def word(seed: int, stream: int, ordinal: int, index: int) -> int:
-    """Returns one of the four random 64-bit words of peer ``ordinal``.
-
-    Raises:
-        LocalProtocolError: ``index`` is not 0 to 3; a fifth word would belong to the next peer.
-    """
+    """Returns one of the four random 64-bit words of peer ``ordinal``."""
     if not 0 <= index < WORDS_PER_PEER:
         raise LocalProtocolError(f"random word {index} was requested, but each peer has only {WORDS_PER_PEER}")
     return int(_words_of(seed, stream, ordinal)[index])
@@ -180,14 +176,11 @@ class Replay:
         self.ordinal = ordinal
         self.round_number = round_number
 
-    def _label_word(self, index: int) -> int:
-        return word(self.seed, Stream.LABELS + self.round_number, self.ordinal, index)
-
     def flip_word(self, *, label_id: str, flip_probability: float) -> int:
-        return self._label_word(FLIP_WORD)
+        return word(self.seed, Stream.LABELS + self.round_number, self.ordinal, FLIP_WORD)
 
     def mate_word(self, *, label_id: str, round_id: bytes, roster: bytes) -> int:
-        return self._label_word(MATE_WORD)
+        return word(self.seed, Stream.LABELS + self.round_number, self.ordinal, MATE_WORD)
 
     def sampling_word(self, *, round_id: bytes, number: int) -> int:
         return word(self.seed, Stream.UPDATES + number, self.ordinal, SAMPLING_WORD)

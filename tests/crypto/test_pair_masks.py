@@ -12,7 +12,7 @@ def test_only_the_members_of_a_pair_share_its_secret():
     assert one.shared(two.public) == two.shared(one.public) != one.shared(PairKey(b"c" * 32).public)
 
 
-def test_a_box_opens_only_unchanged_and_with_its_secret_and_purpose():
+def test_a_ciphertext_opens_only_unchanged_and_with_its_secret_and_purpose():
     box = encrypt(b"s" * 32, b"share", info=b"x")
     assert decrypt(b"s" * 32, box, info=b"x") == b"share"
     for secret, other, info in ((b"t", box, b"x"), (b"s", box[::-1], b"x"), (b"s", box, b"y")):

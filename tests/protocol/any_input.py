@@ -138,7 +138,7 @@ class AnyInput(RuleBasedStateMachine):
         return result
 
     def facts_of(self, *kinds):
-        return [fact for fact in self.facts if isinstance(fact, kinds)]
+        return [event for event in self.facts if isinstance(event, kinds)]
 
     # -- inputs -----------------------------------------------------------------------------------------------------
 

@@ -49,8 +49,8 @@ TERMS = RoundParameters(
 class Round:
     """A new round of three peers with the labels 0, 1 and 0, or the round of ``envelope`` with the learner's log."""
 
-    def __init__(self, *, envelope=None, log=(), **terms):
-        manifest = msgspec.structs.replace(TERMS, **terms).manifest(round_key=ROUND_KEYS.sealing_public, opened=0)
+    def __init__(self, *, envelope=None, log=(), **parameters):
+        manifest = msgspec.structs.replace(TERMS, **parameters).manifest(round_key=ROUND_KEYS.sealing_public, opened=0)
         self.envelope = envelope = envelope or manifests.sign(manifest, LEARNER)
         self.opened = manifests.open_manifest(envelope, keys=LEARNER, learner=LEARNER.peer_id)
         self.network = VirtualNetwork(rng=random.Random(0))

@@ -103,8 +103,8 @@ def ids(numbers):
 
 def roster(members=MEMBERS, *, opened=OPENED, signer=LEARNER, **changes):
     """Returns a signed roster, as an honest learner creates it except for ``changes``."""
-    terms = opened.manifest
-    plan = rosters.plan_for(max(len(members), 2), terms)
+    parameters = opened.manifest
+    plan = rosters.plan_for(max(len(members), 2), parameters)
     values = {
         "round_id": opened.round_id,
         "cluster": 0,
@@ -275,8 +275,8 @@ def committed(number=1, **changes):
 
 def back(hand, now, *, number=1, **changes):
     """Restarts the peer from its stored events."""
-    facts = hand.persisted(object)
-    ledger = Ledger(fact for fact in facts if isinstance(fact, Flipped))
-    again = Hand(Peer.restore(facts, **brought(number, ledger=ledger, **changes)))
+    events = hand.persisted(object)
+    ledger = Ledger(event for event in events if isinstance(event, Flipped))
+    again = Hand(Peer.restore(events, **brought(number, ledger=ledger, **changes)))
     again.start(now)
     return again

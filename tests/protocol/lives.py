@@ -30,20 +30,20 @@ class Disk:
         self._lives, self.name, self.written, self._loses = lives, name, [], loses
 
     def facts(self):
-        return [fact for fact in self.written if not isinstance(fact, self._loses)]
+        return [event for event in self.written if not isinstance(event, self._loses)]
 
     def ledger(self):
-        return Ledger(fact for fact in self.facts() if isinstance(fact, Flipped))
+        return Ledger(event for event in self.facts() if isinstance(event, Flipped))
 
-    def __call__(self, fact):
-        self._lives.persisting(self, fact)
+    def __call__(self, event):
+        self._lives.persisting(self, event)
 
 
 class Taped(VirtualNetwork):
     """Records every label request."""
 
-    def __init__(self, **terms):
-        super().__init__(**terms)
+    def __init__(self, **parameters):
+        super().__init__(**parameters)
         self.asks = []
 
     def _send(self, process, send):
@@ -62,18 +62,18 @@ class Lives:
         away: Seconds until it is started again; None for never.
         moved: Whether it restarts with another address, and a clock that was set back.
         loses: Classes of events that a restart does not find. This switches the defence off.
-        fresh_coins: Whether each start has new randomness, so that only stored events repeat a selection or a flip.
+        fresh_randomness: Whether each start has new randomness, so that only stored events repeat a choice.
     """
 
-    def __init__(self, study, *, kill=None, before=False, away=0.3, moved=False, loses=(), fresh_coins=False):
+    def __init__(self, study, *, kill=None, before=False, away=0.3, moved=False, loses=(), fresh_randomness=False):
         self.study, self._kill, self._before, self._away, self.moved = study, kill, before, away, moved
-        self._fresh_coins = fresh_coins
+        self._fresh_randomness = fresh_randomness
         self.victim, self.fatal = None, None
         self.stored = []
         self.network = Taped(rng=random.Random(study.seed))
         self.keys, self._round_keys = transparent_keys(b"learner"), transparent_keys(b"round")
-        terms = study.terms.manifest(round_key=self._round_keys.sealing_public, opened=0.0)
-        self.envelope = manifests.sign(msgspec.structs.replace(terms, nonce=bytes(16)), self.keys)
+        parameters = study.terms.manifest(round_key=self._round_keys.sealing_public, opened=0.0)
+        self.envelope = manifests.sign(msgspec.structs.replace(parameters, nonce=bytes(16)), self.keys)
         self.opened = manifests.open_manifest(self.envelope, keys=self.keys, learner=self.keys.peer_id)
         rings = [transparent_keys(randomness.replay(study.seed, i).identity()) for i in range(len(study))]
         where = Address(self.keys.peer_id, "learner", 1)
@@ -103,7 +103,7 @@ class Lives:
             party = self.parties[name]
             if self.starts[name] > 1 and self.moved:
                 party = replace(party, host=f"elsewhere-{name}", sequence=3)
-            if self._fresh_coins:
+            if self._fresh_randomness:
                 party = replace(party, coins=randomness.replay(1000 * self.starts[name] + self.study.seed, name))
             if not self._has_manifest(party):
                 self.starts[name] -= 1
@@ -131,14 +131,14 @@ class Lives:
             rng=random.Random(self.study.seed + 1),
         )
 
-    def persisting(self, disk, fact):
+    def persisting(self, disk, event):
         """Called with each event before it is stored."""
         fatal = len(self.stored) == self._kill
-        self.stored.append(fact)
+        self.stored.append(event)
         if not (fatal and self._before):
-            disk.written.append(fact)
+            disk.written.append(event)
         if fatal:
-            self.victim, self.fatal = disk.name, fact
+            self.victim, self.fatal = disk.name, event
             if self._away is not None:
                 self.network.at(self.network.now + self._away, partial(self.start, disk.name))
             raise Killed
@@ -155,16 +155,16 @@ class Lives:
 
     @property
     def facts(self):
-        return [fact for disk in self.disks.values() for fact in disk.written]
+        return [event for disk in self.disks.values() for event in disk.written]
 
     def ends(self):
         """Returns outcome and reason of each peer."""
-        return {fact.peer: (fact.outcome, fact.reason) for fact in self.facts if isinstance(fact, Ended)}
+        return {event.peer: (event.outcome, event.reason) for event in self.facts if isinstance(event, Ended)}
 
     def violations(self):
         found = violations(self.facts, reports={report.peer: report.label for report in self.collected.reports})
         asked = {}
-        for sender, mate in self.network.asks:
-            if asked.setdefault(sender, mate) != mate:
-                found.append("an ask left for a second mate")
+        for sender, member in self.network.asks:
+            if asked.setdefault(sender, member) != member:
+                found.append("an ask left for a second member")
         return found

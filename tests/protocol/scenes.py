@@ -90,8 +90,8 @@ class Scene:
         self.network = VirtualNetwork(rng=random.Random(study.seed))
         learner_keys, round_keys = ring(b"learner".ljust(32)), ring(b"round".ljust(32))
         signing_keys = impostor or learner_keys
-        terms = study.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
-        signed = manifests.sign(msgspec.structs.replace(terms, nonce=nonce), signing_keys)
+        parameters = study.terms.manifest(round_key=round_keys.sealing_public, opened=0.0)
+        signed = manifests.sign(msgspec.structs.replace(parameters, nonce=nonce), signing_keys)
         envelope = forge(signed)
         try:
             opened = manifests.open_manifest(envelope, keys=learner_keys, learner=signing_keys.peer_id)
@@ -155,22 +155,22 @@ class Scene:
     # -- what happened ----------------------------------------------------------------------------------------------
 
     def facts(self, kind):
-        return [fact for fact in self.network.facts if isinstance(fact, kind)]
+        return [event for event in self.network.facts if isinstance(event, kind)]
 
     def ends(self):
         """Returns outcome and reason of each peer, and checks that each ended once."""
         found = {}
-        for fact in self.facts(events.Ended):
-            assert fact.peer not in found
-            found[fact.peer] = (fact.outcome, fact.reason)
+        for event in self.facts(events.Ended):
+            assert event.peer not in found
+            found[event.peer] = (event.outcome, event.reason)
         return found
 
     def mates(self):
         """Returns the selected member of each peer, and checks that each selected once."""
         found = {}
-        for fact in self.facts(events.Asked):
-            assert fact.peer not in found
-            found[fact.peer] = fact.mate
+        for event in self.facts(events.Asked):
+            assert event.peer not in found
+            found[event.peer] = event.mate
         return found
 
     def deliveries(self):

@@ -119,7 +119,7 @@ class Round(VirtualNetwork):
         latest = self._ends
         if schedule.kind == "timetable":
             latest = Deadlines(join=join, exchange=10 * span, closing=12 * span, report=13 * span)
-        terms = RoundParameters(
+        parameters = RoundParameters(
             classes=("no", "yes"),
             clustering=ONE_CLUSTER,
             target_epsilon=None,
@@ -134,7 +134,7 @@ class Round(VirtualNetwork):
         alone = [[] for _ in range(count)]
         self._cast = virtual.cast(
             LocalRound(
-                terms=terms,
+                terms=parameters,
                 features=np.zeros((count, 1)),
                 labels=np.zeros(count, dtype=int),
                 neighbours=alone,

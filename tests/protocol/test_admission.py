@@ -98,7 +98,7 @@ def test_a_peer_refuses_a_round_with_another_kind_of_admission(given, expected, 
     zero, one = (starting(**given, label=label) for label in (0, 1))
     assert zero.end == expected
     assert zero.effects == one.effects
-    assert [fact.about[: len(about)] for fact in zero.facts(Rejected)] == [about]
+    assert [event.about[: len(about)] for event in zero.facts(Rejected)] == [about]
     assert not zero.sent(object)
     for control in ({}, {"round_key": REAL, "pinned": REAL, "enrolment": enrol(keys(1).peer_id, REAL)}):
         assert not starting(**control).machine.over
@@ -143,7 +143,7 @@ def test_a_peer_without_enrolment_is_in_no_roster_and_the_others_report(study_of
     ends = scene.ends()
     assert ends.pop(INTRUDER)[0] is not Outcome.REPORTED
     assert ends == {i: REPORTED for i in range(12) if i != INTRUDER}
-    refused_by = {fact.peer for fact in scene.facts(Rejected) if fact.peer != INTRUDER}
+    refused_by = {event.peer for event in scene.facts(Rejected) if event.peer != INTRUDER}
     assert "learner" in refused_by  # by the learner, and by peers themselves
     assert len(refused_by) > 2
 
@@ -165,7 +165,7 @@ def test_peers_refuse_a_roster_with_a_member_that_is_not_enrolled(study_of, monk
     assert scene.ids[INTRUDER] in scene.collector.rosters[0].members
     ends = scene.ends()
     assert {ends[i] for i in range(12) if i != INTRUDER} == {(Outcome.REFUSED, Reason.ROSTER_MISMATCH)}
-    assert {fact.peer for fact in scene.facts(Committed)} <= {INTRUDER}
+    assert {event.peer for event in scene.facts(Committed)} <= {INTRUDER}
 
 
 def test_a_round_with_enrolments_differs_from_an_open_one_only_in_its_records(study_of):

@@ -146,7 +146,7 @@ class PeerUnderAnyInput(AnyInput):
         assert len(ends) == (state is peer.PeerState.ENDED)
         for kind in (Asked, Flipped, Ready, Committed, Reported):
             assert len(self.facts_of(kind)) <= 1
-        askers = [fact.asker for fact in self.facts_of(Answered)]
+        askers = [event.asker for event in self.facts_of(Answered)]
         assert len(set(askers)) == len(askers)
         asks = [send for send in self.sent if isinstance(send.message, Ask)]
         assert len({send.to for send in asks} | {send.message.ask_id for send in asks}) in (
@@ -157,7 +157,7 @@ class PeerUnderAnyInput(AnyInput):
         assert bool(self.facts_of(Reported)) >= any(isinstance(send.message, Report) for send in self.sent)
         if self.facts_of(Reported):
             assert self.facts_of(Ready)
-        assert all(fact.about.isprintable() for fact in self.facts_of(Rejected))
+        assert all(event.about.isprintable() for event in self.facts_of(Rejected))
 
     @rule(round_id=ROUND_IDS, digest=DIGESTS, ask_id=ASK_IDS, sender=MESSAGE_SENDERS)
     def is_asked(self, round_id, digest, ask_id, sender):
@@ -217,7 +217,7 @@ class CollectorUnderAnyInput(AnyInput):
     def check(self):
         state = self.machine.state
         self.visited.add(state)
-        accepted = [fact.peer for fact in self.facts_of(Accepted)]
+        accepted = [event.peer for event in self.facts_of(Accepted)]
         assert len(set(accepted)) == len(accepted) == len(self.machine.reports)
         assert set(self.machine.reports) <= {m for r in self.machine.rosters.values() for m in r.members}
         signed = {cluster: one.envelope for cluster, one in self.machine.rosters.items()}
@@ -225,7 +225,7 @@ class CollectorUnderAnyInput(AnyInput):
         self.rosters = signed
         listed = [member for one in self.machine.rosters.values() for member in one.members]
         assert len(set(listed)) == len(listed)  # no peer is in two rosters
-        assert all(fact.about.isprintable() for fact in self.facts_of(Rejected))
+        assert all(event.about.isprintable() for event in self.facts_of(Rejected))
 
     @rule(data=st.data(), sender=MESSAGE_SENDERS)
     def is_reported_to(self, data, sender):

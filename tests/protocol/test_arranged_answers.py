@@ -149,6 +149,8 @@ def test_all_report_although_one_peer_needs_600_ms_for_each_reply(study_of, monk
         reply(network, process, request, message, clock, way_back)
 
     monkeypatch.setattr(VirtualNetwork, "_reply", delayed)
-    terms = {"deadlines": pace.deadlines(), "gossip_period": pace.gossip_period, "quorum": quorum}
-    assert [len(play(study_of(seed=seed, sizes=(20,), **terms)).collected.reports) for seed in range(30)] == [20] * 30
+    parameters = {"deadlines": pace.deadlines(), "gossip_period": pace.gossip_period, "quorum": quorum}
+    assert [len(play(study_of(seed=seed, sizes=(20,), **parameters)).collected.reports) for seed in range(30)] == [
+        20
+    ] * 30
     assert slow

@@ -42,7 +42,7 @@ def outcomes(scene):
 
 
 def abouts(scene):
-    return collections.Counter(fact.about.rpartition(": ")[2] for fact in scene.facts(Rejected))
+    return collections.Counter(event.about.rpartition(": ")[2] for event in scene.facts(Rejected))
 
 
 # -- answers for other recipients -------------------------------------------------------------------------------------
@@ -64,10 +64,10 @@ def swapped(scene_of):
 def robbed(scene):
     """Peers that were not the first to ask their selected member."""
     found, seen = set(), set()
-    for fact in scene.facts(Answered):
-        if fact.peer in seen:
-            found.add(fact.asker)
-        seen.add(fact.peer)
+    for event in scene.facts(Answered):
+        if event.peer in seen:
+            found.add(event.asker)
+        seen.add(event.peer)
     return found
 
 
@@ -238,7 +238,7 @@ def test_a_request_that_arrives_twice_counts_once_and_gets_the_same_bytes(study)
     assert len(repeats) >= 36
     assert all(first == second for first, second in repeats)
     assert {Answer, Receipt} <= {type(first) for first, _ in repeats}
-    counts = collections.Counter(type(fact) for fact in scene.network.facts)
+    counts = collections.Counter(type(event) for event in scene.network.facts)
     assert counts[Answered] == counts[Accepted] == counts[Asked] == counts[Ended] == 12
     assert transcript(scene.network.facts) == transcript(Scene(study).play().network.facts)
 

@@ -50,13 +50,13 @@ def scene(seed=1, *, sizes=SIZES, quorum=None, terms=None, **changes):
 
 
 def ends_at(played):
-    return max(fact.at for fact in played.facts(events.Ended))
+    return max(event.at for event in played.facts(events.Ended))
 
 
 def said(facts):
     """Who asked whom, and what was reported."""
-    asked = sorted((fact.peer, fact.mate) for fact in facts if isinstance(fact, events.Asked))
-    return asked, sorted((fact.peer, fact.label) for fact in facts if isinstance(fact, events.Accepted))
+    asked = sorted((event.peer, event.mate) for event in facts if isinstance(event, events.Asked))
+    return asked, sorted((event.peer, event.label) for event in facts if isinstance(event, events.Accepted))
 
 
 @pytest.mark.parametrize(
@@ -65,10 +65,10 @@ def said(facts):
 def test_with_a_quorum_all_report_earlier_the_same_labels_of_the_same_members(seed, sizes):
     study = make_study(seed=seed, sizes=sizes)
     early = msgspec.structs.replace(study.terms, quorum=sum(sizes))
-    usual, fast = (virtual.play(replace(study, terms=terms)).facts for terms in (study.terms, early))
+    usual, fast = (virtual.play(replace(study, terms=parameters)).facts for parameters in (study.terms, early))
     assert said(fast) == said(usual)
     assert len(said(fast)[1]) == sum(sizes)
-    last = [max(fact.at for fact in facts if isinstance(fact, events.Ended)) for facts in (fast, usual)]
+    last = [max(event.at for event in facts if isinstance(event, events.Ended)) for facts in (fast, usual)]
     assert last[0] < 17 < 32 < last[1]
 
 
@@ -110,7 +110,7 @@ def test_a_peer_that_is_stopped_in_the_closing_phase_still_finds_the_others():
 
 
 def ready_at(played):
-    return min(fact.at for fact in played.facts(events.Ready))
+    return min(event.at for event in played.facts(events.Ready))
 
 
 def test_a_newcomer_is_told_that_it_is_too_late_and_a_member_the_time():
@@ -190,7 +190,7 @@ def test_until_the_exchange_ends_nothing_tells_who_selected_a_peer_whose_roster_
     def held_back(message, now):
         return isinstance(message, RosterReply) and now < first + seconds
 
-    first = min(fact.at for fact in seen(3, seed=2)[0].facts(events.Signed))
+    first = min(event.at for event in seen(3, seed=2)[0].facts(events.Signed))
     runs = [seen(member, seed=2, made=losing(held_back, of=[HELD_BACK])) for member in (HELD_BACK, 9)]
     end = min(_timetable(played).exchange for played, _ in runs)
     before = [[one for one in messages if one[0] < end] for _, messages in runs]
@@ -215,11 +215,11 @@ def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypa
                 peer.hasten_alarm("closing", now)
 
         monkeypatch.setattr(ReportPhase, "end_closing_early", end_early)
-    sizes, terms = (12,), {"tolerated_loss": 0.2}
-    played = scene(sizes=sizes, terms=terms)
-    played.lose(HELD_BACK, ready_at(scene(sizes=sizes, terms=terms).play()) - 0.05)
+    sizes, parameters = (12,), {"tolerated_loss": 0.2}
+    played = scene(sizes=sizes, terms=parameters)
+    played.lose(HELD_BACK, ready_at(scene(sizes=sizes, terms=parameters).play()) - 0.05)
     played.play()
-    reports = [fact.at for fact in played.facts(events.Reported)]
+    reports = [event.at for event in played.facts(events.Reported)]
     assert len(reports) >= 8
     assert (min(reports) >= _timetable(played).closing) == defence
 

@@ -47,20 +47,20 @@ def with_a_smaller_minimum(envelope):
 
 def forged(study_of, why, monkeypatch, *, labels=(0, 1) * (SIZE // 2)):
     """The round as the forger opens it. The learner's own checks are off."""
-    terms, options = {"sizes": (SIZE,), "target_epsilon": 1.0, "labels": list(labels)}, {}
+    parameters, options = {"sizes": (SIZE,), "target_epsilon": 1.0, "labels": list(labels)}, {}
     match why:
         case "another learner key":
             options["impostor"] = IMPOSTOR
         case "a minimum size of 2":
-            terms["minimum_size"] = 2
+            parameters["minimum_size"] = 2
         case "a class left out":
-            terms["classes"] = ("no", "other")
+            parameters["classes"] = ("no", "other")
             options["own"] = of_their_own(("no", "yes"))
         case "one class fewer":
-            terms["classes"] = ("no", "yes")
+            parameters["classes"] = ("no", "yes")
             options["own"] = of_their_own(("no", "yes", "perhaps"))
         case "another enrolment key":
-            terms["enrolment_key"] = IMPOSTOR.peer_id
+            parameters["enrolment_key"] = IMPOSTOR.peer_id
             options["own"] = enrolled_and_pinning
         case "open admission":
             options["own"] = enrolled_and_pinning
@@ -74,7 +74,7 @@ def forged(study_of, why, monkeypatch, *, labels=(0, 1) * (SIZE // 2)):
                 return dataclasses.replace(plan, flip_probability=0.99 * plan.flip_probability)
 
             monkeypatch.setattr(rosters, "plan_for", smaller)  # the learner plans with it, peers recompute
-    return Scene(study_of(seed=3, **terms), **options).play()
+    return Scene(study_of(seed=3, **parameters), **options).play()
 
 
 def unchecked(why, monkeypatch):
@@ -113,9 +113,9 @@ FORGERIES = {
 def test_every_peer_refuses_a_forged_round_and_no_label_is_released(study_of, monkeypatch, why):
     scene = forged(study_of, why, monkeypatch)
     assert scene.ends() == dict.fromkeys(range(SIZE), POLICY)
-    abouts = collections.Counter(fact.about[: len(FORGERIES[why])] for fact in scene.facts(Rejected))
+    abouts = collections.Counter(event.about[: len(FORGERIES[why])] for event in scene.facts(Rejected))
     assert abouts[FORGERIES[why]] == SIZE
-    assert not [fact for kind in (Asked, Answered, Accepted) for fact in scene.facts(kind)]
+    assert not [event for kind in (Asked, Answered, Accepted) for event in scene.facts(kind)]
     assert not any(isinstance(send.message, Ask) for _, send in scene.sends)
 
 

@@ -45,10 +45,10 @@ def told(study, forge, *, at=SAID_AT, to=range(12), **scene_options):
 
     def say():
         records = tuple(forge(scene, scene.peers[LIAR]))
-        for mate in to:
-            if mate != LIAR and mate in scene.peers:
+        for member in to:
+            if member != LIAR and member in scene.peers:
                 message = Push(scene.collector.opened.round_id, Topic.DIRECTORY, records)
-                scene.network.request(scene.ids[mate], message, scene.ids[LIAR])
+                scene.network.request(scene.ids[member], message, scene.ids[LIAR])
 
     scene.network.at(at, say)
     return scene.play()
@@ -64,7 +64,7 @@ def members(scene):
 
 
 def abouts(scene, *, by=None):
-    return {fact.about for fact in scene.facts(Rejected) if by is None or fact.peer == by}
+    return {event.about for event in scene.facts(Rejected) if by is None or event.peer == by}
 
 
 def honest_ends(scene):
@@ -112,8 +112,8 @@ def a_second_cluster(small):
     network."""
 
     def forge(scene, liar):
-        for mate in small:
-            scene.peers[mate].directory.contacts.clear()
+        for member in small:
+            scene.peers[member].directory.contacts.clear()
         return [changed(scene, liar, cluster=0, sequence=7)]
 
     return forge
@@ -223,7 +223,7 @@ def test_a_forged_record_is_refused_and_logged_without_an_exception(study, why):
     usual = Scene(study).play()
     assert NOBODY.peer_id not in members(scene)
     assert scene.ends() == usual.ends() == dict.fromkeys(range(12), REPORTED)
-    assert {fact.peer for fact in scene.facts(Rejected)} == set(range(12)) - {LIAR}
+    assert {event.peer for event in scene.facts(Rejected)} == set(range(12)) - {LIAR}
     assert not usual.facts(Rejected)
 
 
@@ -232,9 +232,9 @@ def test_without_the_checks_of_records_a_forged_one_counts(study, monkeypatch, w
     judged = directory.open_record
     loose = msgspec.defstruct("Loose", [(name, object) for name in PeerRecord.__struct_fields__], array_like=True)
 
-    def unjudged(envelope, **terms):
+    def unjudged(envelope, **parameters):
         try:
-            return judged(envelope, **terms)
+            return judged(envelope, **parameters)
         except ProtocolError:
             values = msgspec.msgpack.decode(envelope[32:].partition(b"\0")[2], type=loose)
             record = PeerRecord(**{name: getattr(values, name) for name in values.__struct_fields__})

@@ -32,8 +32,8 @@ def study(study_of):
 def kept_waiting(study, until):
     """The most frequently selected peer gets its roster only at ``until``. Returns this peer and the peers that
     selected it."""
-    mates = Scene(study).play().mates()
-    late = max(range(20), key=lambda i: sum(mate == i for mate in mates.values()))
+    members = Scene(study).play().mates()
+    late = max(range(20), key=lambda i: sum(member == i for member in members.values()))
 
     def tamper(machine, message, sender, reply):
         if isinstance(message, GetRoster) and sender == scene.ids[late] and scene.network.now < until:
@@ -42,14 +42,14 @@ def kept_waiting(study, until):
 
     scene = Scene(study, tamper=tamper)
     scene.play()
-    (at,) = (fact.at for fact in scene.facts(Committed) if fact.peer == late)
+    (at,) = (event.at for event in scene.facts(Committed) if event.peer == late)
     assert at >= until
-    return scene, late, {i for i, mate in mates.items() if mate == late and i != late}
+    return scene, late, {i for i, member in members.items() if member == late and i != late}
 
 
 def test_a_peer_that_accepts_its_roster_too_late_is_not_ready_and_peers_that_selected_it_abstain(study):
     scene, late, askers = kept_waiting(study, LAST + 0.2)
-    assert late not in {fact.peer for fact in scene.facts(Ready)}
+    assert late not in {event.peer for event in scene.facts(Ready)}
     ends = scene.ends()
     assert ends[late] == (Outcome.ABSTAINED, Reason.NOT_READY)
     reasons = {ends[i][1] for i in askers}
@@ -62,7 +62,7 @@ def test_without_this_rule_some_of_the_peers_that_selected_it_report(study, monk
     """Control."""
     monkeypatch.setattr(peers.Part, "able", property(lambda _: True, lambda *_: None), raising=False)
     scene, late, askers = kept_waiting(study, LAST + 0.2)
-    assert late in {fact.peer for fact in scene.facts(Ready)}
+    assert late in {event.peer for event in scene.facts(Ready)}
     assert REPORTED in {scene.ends()[i] for i in askers}
 
 
@@ -130,8 +130,8 @@ def test_without_this_rule_some_peers_that_selected_a_suspended_member_report(mo
     """Control. Probes are off too, because they also detect a suspension."""
     monkeypatch.setattr(peers.Part, "able", property(lambda _: True, lambda *_: None), raising=False)
     monkeypatch.setattr(probes, "draw", only_the_label_request)
-    mate, askers = reported_askers()
-    assert mate == 1
+    member, askers = reported_askers()
+    assert member == 1
     assert askers > 0
 
 
@@ -139,23 +139,23 @@ def reported_askers(seed=SEED):
     """Returns whether a member that is suspended between requests is ready, and how many of the peers that selected it
     report."""
     drawn = scenario.draw(seed, "none")
-    terms = msgspec.structs.replace(drawn.study.terms, tolerated_loss=0.4)
-    drawn = dataclasses.replace(drawn, study=dataclasses.replace(drawn.study, terms=terms))
+    parameters = msgspec.structs.replace(drawn.study.terms, tolerated_loss=0.4)
+    drawn = dataclasses.replace(drawn, study=dataclasses.replace(drawn.study, terms=parameters))
     free = scenario_run.ScenarioRun(drawn)
     free.verdict()
     asks = collections.defaultdict(list)
-    for fact in free._events:
-        if isinstance(fact, Answered) and fact.asker != fact.peer:
-            asks[fact.peer].append(fact.at)
-    mate, times = max(asks.items(), key=lambda item: len(item[1]))
+    for event in free._events:
+        if isinstance(event, Answered) and event.asker != event.peer:
+            asks[event.peer].append(event.at)
+    member, times = max(asks.items(), key=lambda item: len(item[1]))
     assert len(times) > 2
     amid = (times[0] + times[1]) / 2
-    end = min(fact.at for fact in free._events if isinstance(fact, Ready))
-    stop = Stop(party=mate, start=amid, seconds=end + 0.5 - amid)
+    end = min(event.at for event in free._events if isinstance(event, Ready))
+    stop = Stop(party=member, start=amid, seconds=end + 0.5 - amid)
     hostile = scenario_run.ScenarioRun(dataclasses.replace(drawn, faults=(stop,)))
     hostile.verdict()
-    ready = {fact.peer for fact in hostile._events if isinstance(fact, Ready)}
-    mates = {fact.peer: fact.mate for fact in hostile._events if isinstance(fact, Asked)}
-    ends = {fact.peer: (fact.outcome, fact.reason) for fact in hostile._events if isinstance(fact, Ended)}
-    askers = [peer for peer, asked in mates.items() if asked == mate and peer != mate]
-    return int(mate in ready), sum(ends[peer] == REPORTED for peer in askers)
+    ready = {event.peer for event in hostile._events if isinstance(event, Ready)}
+    members = {event.peer: event.mate for event in hostile._events if isinstance(event, Asked)}
+    ends = {event.peer: (event.outcome, event.reason) for event in hostile._events if isinstance(event, Ended)}
+    askers = [peer for peer, asked in members.items() if asked == member and peer != member]
+    return int(member in ready), sum(ends[peer] == REPORTED for peer in askers)

@@ -27,12 +27,12 @@ def reports_with_lying_hubs(study, says):
 
     scene = Scene(study, tamper=tamper)
     round_id = scene.collector.opened.round_id
-    mates = {}
+    members = {}
     for peer_id, cluster in zip(scene.ids, scene.collector.opened.clustering.assign(study.features), strict=True):
-        mates.setdefault(int(cluster), []).append(peer_id)
-    liars = {hub for cluster, ids in mates.items() for hub in hubs(ids, meeting_point(round_id, cluster))}
+        members.setdefault(int(cluster), []).append(peer_id)
+    liars = {hub for cluster, ids in members.items() for hub in hubs(ids, meeting_point(round_id, cluster))}
     ends = scene.play().ends()
-    assert len(liars) == len(mates)
+    assert len(liars) == len(members)
     return sum(ends[i] == (Outcome.REPORTED, None) for i, one in enumerate(scene.ids) if one not in liars)
 
 

@@ -149,7 +149,7 @@ def test_a_peer_that_refuses_the_manifest_sends_nothing(why, terms, own):
     hand = Hand(peer(opened=opened, **own))
     hand.start()
     assert hand.end == (Outcome.REFUSED, Reason.POLICY)
-    assert [fact.about for fact in hand.facts(Rejected)] == [f"policy: {why}"]
+    assert [event.about for event in hand.facts(Rejected)] == [f"policy: {why}"]
     assert hand.machine.wake_at() is None
     for message in (Digest(opened.round_id, Topic.DIRECTORY, 0, b"", ()), Ask(opened.round_id, bytes(32), bytes(16))):
         assert hand.receive(message, keys(2).peer_id, 1.0) == Refusal("takes_no_part")

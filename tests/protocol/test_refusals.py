@@ -73,15 +73,15 @@ def spent(label, **changes):
 
 def after_a_sum(label):
     """The flip alone is within the limit on the local epsilon, but not together with an earlier masked sum."""
-    terms = {"epsilon": 1.0, "local_epsilon": 9.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
-    entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **terms)
+    parameters = {"epsilon": 1.0, "local_epsilon": 9.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
+    entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **parameters)
     return given(signed(), label=label, ledger=Ledger([entry], budget=100.0), policy=Policy(local_epsilon=10.0))
 
 
 def summed(label, opened):
     """The label was in the masked sum of the round ``MASKED``."""
-    terms = {"epsilon": 1.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
-    entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **terms)
+    parameters = {"epsilon": 1.0, "label_space": MASKED.label_space.digest, "num_classes": 2}
+    entry = Summed(peer=1, label_id=party().example.label_id, round_id=MASKED.round_id.hex(), roster="aa", **parameters)
     with mock.patch.object(little_round, "Peer", SummingPeer if opened is MASKED else peer.Peer):
         return joins(label, opened=opened, ledger=Ledger([entry]))
 
@@ -193,7 +193,7 @@ def sentences(module):
 
 
 def test_every_refusal_message_is_compared():
-    said = [fact.about for why in REFUSED for fact in REFUSED[why](0).facts(Rejected)]
+    said = [event.about for why in REFUSED for event in REFUSED[why](0).facts(Rejected)]
     known = {
         one
         for module in (policy, peer, join_phase, exchange_phase, roster, label_ledger, admission)

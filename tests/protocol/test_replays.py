@@ -158,7 +158,7 @@ def tolerant(study_of):
 def test_an_answer_after_the_exchange_is_not_kept(tolerant):
     scene = late_answers(tolerant)
     assert scene.ends()[VICTIM] == (Outcome.ABSTAINED, Reason.MATE_TIMEOUT)
-    assert VICTIM not in {fact.peer for fact in scene.facts(Held)}
+    assert VICTIM not in {event.peer for event in scene.facts(Held)}
     assert {end for i, end in scene.ends().items() if i != VICTIM} == {REPORTED}
 
 
@@ -173,7 +173,7 @@ def test_without_the_check_of_phases_a_late_answer_is_kept_and_reported(tolerant
     monkeypatch.setattr(Calls, "_take", any_time)
     monkeypatch.setitem(resampling.TRANSITIONS, (resampling.Asking.EMPTY, "box"), resampling.Asking.HOLDING)
     scene = late_answers(tolerant)
-    assert VICTIM in {fact.peer for fact in scene.facts(Held)}
+    assert VICTIM in {event.peer for event in scene.facts(Held)}
     assert scene.ends()[VICTIM] == REPORTED
 
 
@@ -213,7 +213,7 @@ def request_of(scene, held_back):
 def test_a_report_after_the_round_is_not_accepted(study):
     scene, replies = late_reports(study)
     assert replies == [Refusal("too_late")]
-    assert VICTIM not in {fact.peer for fact in scene.facts(Accepted)}
+    assert VICTIM not in {event.peer for event in scene.facts(Accepted)}
     assert scene.ends()[VICTIM] == (Outcome.FAILED, Reason.NO_RECEIPT)
 
 
@@ -221,4 +221,4 @@ def test_without_the_check_of_phases_a_late_report_is_accepted(study, monkeypatc
     monkeypatch.setattr(Collector, "close", lambda *_: None)
     scene, replies = late_reports(study)
     assert [type(reply) for reply in replies] == [Receipt]
-    assert VICTIM in {fact.peer for fact in scene.facts(Accepted)}
+    assert VICTIM in {event.peer for event in scene.facts(Accepted)}

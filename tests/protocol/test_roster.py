@@ -76,8 +76,8 @@ def test_a_peer_refuses_a_roster(why):
     make, expected = REFUSED[why]
     hand = given(make())
     assert hand.end == expected
-    (fact,) = hand.facts(Rejected)  # a refusal says why
-    assert fact.about.startswith(SAID.get(why, ""))
+    (event,) = hand.facts(Rejected)  # a refusal says why
+    assert event.about.startswith(SAID.get(why, ""))
     hand.run(DEADLINES.report + 10)
     assert hand.label_is_untouched
     assert not hand.facts(Committed)
@@ -87,7 +87,7 @@ def test_a_peer_refuses_a_roster(why):
 def test_a_peer_accepts_a_valid_roster():
     hand = given(roster())
     assert hand.machine.state is PeerState.EXCHANGING
-    assert [fact.size for fact in hand.facts(Committed)] == [5]
+    assert [event.size for event in hand.facts(Committed)] == [5]
     hand.run(DEADLINES.exchange - 1)
     assert len({send.to for send in hand.sent(Ask)}) == 1
 
@@ -127,7 +127,7 @@ def test_a_roster_can_omit_a_member_whose_record_arrived_after_the_snapshot():
 
 
 def test_the_members_known_at_the_snapshot_are_stored():
-    assert [fact.records for fact in gathered().facts(Gathered)] == [5]
+    assert [event.records for event in gathered().facts(Gathered)] == [5]
 
 
 def test_a_peer_requests_the_missing_record_of_a_member_before_it_accepts_the_roster():
@@ -147,7 +147,7 @@ def test_a_peer_refuses_the_roster_if_a_members_record_never_arrives():
     hand = given(roster(), records=[record(i) for i in (2, 3, 4)])
     hand.run(DEADLINES.exchange)
     assert hand.end == MISMATCH
-    assert [fact.about for fact in hand.facts(Rejected)] == ["roster: the peer record of a member never arrived"]
+    assert [event.about for event in hand.facts(Rejected)] == ["roster: the peer record of a member never arrived"]
     assert hand.label_is_untouched
 
 
@@ -306,8 +306,8 @@ def test_the_flip_probability_can_be_up_to_k_minus_1_over_k_but_not_more():
 THREE = ("no", "yes", "perhaps")
 
 
-def given_for_three(flip, **terms):
-    opened = open_round(classes=THREE, **terms)
+def given_for_three(flip, **parameters):
+    opened = open_round(classes=THREE, **parameters)
     return given(roster(opened=opened, flip_probability=flip), opened=opened, label_space=LabelSpace(classes=THREE))
 
 

@@ -87,7 +87,7 @@ def test_a_proof_ends_the_round_of_a_peer_in_any_state(state):
     assert hand.machine.state is state
     assert hand.receive(Contradiction(FIRST, SECOND), keys(2).peer_id, now) == Done()
     assert hand.end == MISMATCH
-    assert [fact.about for fact in hand.facts(Rejected)] == ["the learner signed two rosters for one cluster"]
+    assert [event.about for event in hand.facts(Rejected)] == ["the learner signed two rosters for one cluster"]
 
 
 def test_a_proof_after_the_report_is_passed_on_and_the_receipt_still_counts():

@@ -46,9 +46,9 @@ def test_a_deployed_peer_repeats_its_random_choices_for_the_same_purpose():
     assert flip == twin.flip_word(label_id="a", flip_probability=0.1)
     assert flip != secret.flip_word(label_id="b", flip_probability=0.1)
     assert flip != secret.flip_word(label_id="a", flip_probability=0.2)
-    mate = secret.mate_word(label_id="a", round_id=b"r", roster=b"s")
-    assert mate == twin.mate_word(label_id="a", round_id=b"r", roster=b"s")
-    assert mate != secret.mate_word(label_id="a", round_id=b"rs", roster=b"")
+    member = secret.mate_word(label_id="a", round_id=b"r", roster=b"s")
+    assert member == twin.mate_word(label_id="a", round_id=b"r", roster=b"s")
+    assert member != secret.mate_word(label_id="a", round_id=b"rs", roster=b"")
     assert secret.identity() != randomness.secure().identity()
 
 
@@ -68,8 +68,8 @@ def test_a_peer_draws_the_same_sampling_word_as_the_population():
 
 def test_draws_of_peers_rounds_and_seeds_differ_and_repeat():
     def draw(seed, ordinal, number):
-        coins = randomness.replay(seed, ordinal)
-        return coins.update_generator(round_id=b"", number=number).random(), coins.noise_generator(
+        secrets = randomness.replay(seed, ordinal)
+        return secrets.update_generator(round_id=b"", number=number).random(), secrets.noise_generator(
             round_id=b"", number=number, reports=b""
         ).random()
 

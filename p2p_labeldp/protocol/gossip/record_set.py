@@ -134,11 +134,7 @@ def salted_ids(words: bytes | memoryview, salt: int) -> tuple[bytes, ...]:
 
 
 def split_ids(ids: bytes) -> tuple[bytes, ...]:
-    """Splits the salted ids of a digest.
-
-    Raises:
-        MalformedMessage: The last id is incomplete.
-    """
+    """Splits the salted ids of a digest. Raises ``MalformedMessage`` if the last one is incomplete."""
     if len(ids) % SALTED_ID_BYTES:
         raise MalformedMessage(f"{len(ids)} bytes of salted ids; a multiple of {SALTED_ID_BYTES} is needed")
     return _cut(ids, SALTED_ID_BYTES)

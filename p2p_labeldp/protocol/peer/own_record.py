@@ -51,11 +51,14 @@ class OwnRecord:
                 port=record.port,
                 sequence=record.sequence,
                 over_by=peer.opened.manifest.opened + peer.deadlines.report + GRACE_SECONDS,
+                round_secret=peer.round_secret,
             )
         )
 
     def announce(self, others: Iterable[Address], now: float) -> None:
-        """Sends the record once to each of ``others``, which may know an old address and not ask again."""
+        """If the peer has moved, sends the record once to each of ``others``, which may not ask for it again."""
+        if not self.moved:
+            return
         for address in others:
             if address.peer_id not in self._announced_to:
                 self._announced_to.add(address.peer_id)

@@ -182,11 +182,7 @@ class Peer(Participant):
         return not (resumes or refuses) and now <= self.opened.manifest.newcomers_until
 
     def start(self, now: float) -> None:
-        """Joins or resumes the round, ``now`` seconds after its opening.
-
-        Raises:
-            LocalProtocolError: The peer was started before.
-        """
+        """Joins or resumes the round, ``now`` seconds after its opening. A peer starts only once."""
         if self._started:
             raise LocalProtocolError("this peer has already joined the round")
         self._started = True
@@ -294,7 +290,7 @@ class Peer(Participant):
     def _on_news(self, now: float) -> None:
         self._joining.on_news(now)
         self._reporting.end_closing_early(now)
-        if self._own.moved and not self.over:
+        if not self.over:
             self._own.announce(map(address_of, self.directory.mates), now)
 
     def _on_exchange_deadline(self, now: float) -> None:
@@ -378,8 +374,7 @@ class Peer(Participant):
         elif now >= d.exchange or (past.gathered is None and now > self.opened.manifest.newcomers_until):
             self.end(Outcome.ABSTAINED, Reason.CRASHED, now)
         else:
-            if self._own.moved:
-                self._own.announce(self._contacts, now)
+            self._own.announce(self._contacts, now)
             if past.gathered is None:
                 self.set_alarm(Timer.SNAPSHOT, d.join - self.period / 2)
             else:
@@ -395,8 +390,7 @@ class Peer(Participant):
             given={sealed.asker_id: (b"", sealed.box) for sealed in past.sealed}
             | {answer.asker_id: (answer.ask_id, answer.box) for answer in past.answers},
         )
-        if self._own.moved:
-            self._own.announce(map(address_of, self.directory.mates), now)
+        self._own.announce(map(address_of, self.directory.mates), now)
         if past.ready is None and now <= self._exchanging.last_return:
             self._begin(now)  # it repeats all calls, because the replies were not stored
         elif past.silent is None and past.reported is None:  # not ready, or its older version sent no probes

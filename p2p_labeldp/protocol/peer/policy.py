@@ -43,10 +43,6 @@ class Policy:
         enrolment_key: Id of the enrolment key with which the round must admit peers, 32 bytes. None: the round must be
             open to all.
         least_exchange_seconds: Shortest accepted exchange phase of a deployed round of resampling; see ``timeouts``.
-
-    Raises:
-        ConfigurationError: A limit is negative or not finite, or only one of ``colluders`` and ``colluder_epsilon`` is
-            set.
     """
 
     epsilon: float | None = None

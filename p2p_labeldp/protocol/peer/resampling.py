@@ -173,13 +173,10 @@ class Exchange:
         self._go("deadline")
 
     def resume(self, *, mate: bytes | None, box: bytes | None, given: Mapping[bytes, tuple[bytes, bytes]]) -> None:
-        """Restores the exchange after a restart.
+        """Restores the selected member and its sealed label after a restart, as far as they were stored.
 
-        Args:
-            mate: The selected member, if there was one.
-            box: Its sealed label, if it had arrived.
-            given: Request id and sealed label of each answer that was sent, by the id of the requesting member.
-                The request id is empty if the answer was only prepared.
+        ``given`` has the request id and sealed label of each answer that was sent, by the id of the requesting member.
+        The request id is empty if the answer was only prepared.
         """
         if mate is not None:
             self._go("drawn")

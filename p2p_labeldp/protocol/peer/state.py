@@ -136,6 +136,7 @@ class Participant(RetryingMachine):
         self.opened = opened
         self.deadlines = opened.manifest.deadlines  # or those of the timetable
         self.timetable = b""  # the learner's, if this peer follows one
+        self.round_secret = b""  # only in a masked sum; stored with the peer record, whose key derives from it
         self.period = opened.manifest.gossip_period
         self.example = example
         self.keys = keys

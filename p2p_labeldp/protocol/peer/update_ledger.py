@@ -30,9 +30,6 @@ class UpdateLedger:
     Args:
         entries: Contributions before the last restart. Only the last one of a run needs its sealed bytes.
         budget: Largest total epsilon; None for no limit.
-
-    Raises:
-        ConfigurationError: The budget is not a finite number above 0.
     """
 
     def __init__(self, entries: Iterable[ContributedAs] = (), *, budget: float | None = None) -> None:

@@ -159,15 +159,15 @@ class Adder:
     def _unmasked(self) -> npt.NDArray[np.int64]:
         """Returns the sum without masks: subtracts each summed member's own mask, and cancels the pair masks shared
         with members that dealt shares but are not in the sum."""
-        total, terms = self._masked.copy(), self.terms
+        total, parameters = self._masked.copy(), self.terms
         summed = {place: self._deals[place].mask_key for place in self.reports}
         for index, (dealer, deal) in enumerate(self._deals.items()):
             shares = {holder + 1: piece(held, index, SHARE_BYTES) for holder, held in self._shares.items()}
             secret = secret_sharing.join(shares)
             if dealer in summed and lists.digest(secret) == deal.seed_digest:
-                total -= terms.own_mask(secret)
+                total -= parameters.own_mask(secret)
             elif dealer not in summed and (key := PairKey(secret)).public == deal.mask_key:
-                total += terms.pair_masks(dealer, key, summed, dealers=lists.digest(self._dealers))
+                total += parameters.pair_masks(dealer, key, summed, dealers=lists.digest(self._dealers))
             else:
                 raise MalformedMessage("the shares that a member dealt do not match the secret that it committed to")
         return pair_masks.signed(total)

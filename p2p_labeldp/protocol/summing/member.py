@@ -69,49 +69,49 @@ class Member:
     def deal(self) -> Deal:
         """Encrypted shares of this member's seed and mask key for each member, with digests by which the learner
         recognises false shares."""
-        terms, me, public = self.terms, self._keys.peer_id, self._mask_key.public
+        parameters, me, public = self.terms, self._keys.peer_id, self._mask_key.public
         seeds, keys = (
             secret_sharing.split(
                 secret,
-                holders=terms.group.size,
-                threshold=terms.group.quorum,
+                holders=parameters.group.size,
+                threshold=parameters.group.quorum,
                 randomness=derive_seed(self._secret, f"shares {which}"),
             )
             for which, secret in ((SEED, self._seed), (MASK_KEY, self._key_secret))
         )
-        boxes, info = [bytes(BOX_BYTES)] * terms.group.size, terms.info("shares")
+        boxes, info = [bytes(BOX_BYTES)] * parameters.group.size, parameters.info("shares")
         for holder, shared in self._channels.items():
-            bound = box_binding(info, me, terms.members[holder], public)
+            bound = box_binding(info, me, parameters.members[holder], public)
             boxes[holder] = pair_masks.encrypt(shared, seeds[holder] + keys[holder], info=bound)
         return Deal(public, lists.digest(self._seed), b"".join(boxes), b"".join(map(lists.digest, seeds + keys)))
 
     def take_dealers(self, message: Dealers) -> bool:
         """Accepts the list of members that sent secret shares, and decrypts the shares. False for a repeated list."""
-        terms, digest = self.terms, lists.digest(message.listed)
+        parameters, digest = self.terms, lists.digest(message.listed)
         if self._accepted.get(lists.DEALERS) == digest:
             return False
-        listed = self._open(lists.DEALERS, message.listed, part_of=terms.roster, among=self._channels)
+        listed = self._open(lists.DEALERS, message.listed, part_of=parameters.roster, among=self._channels)
         lists.check_length(message.boxes, size=BOX_BYTES, count=len(listed.places))
         mask_keys = dict(zip(listed.places, listed.mask_keys, strict=True))
-        held, info = {}, terms.info("shares")
+        held, info = {}, parameters.info("shares")
         for index, (dealer, public) in enumerate(mask_keys.items()):
             box = piece(message.boxes, index, BOX_BYTES)
-            bound = box_binding(info, terms.members[dealer], self._keys.peer_id, public)
+            bound = box_binding(info, parameters.members[dealer], self._keys.peer_id, public)
             try:
                 held[dealer] = pair_masks.decrypt(self._channels[dealer], box, info=bound)
             except AuthenticationFailed as exc:
-                name = terms.members[dealer].hex()[:16]
+                name = parameters.members[dealer].hex()[:16]
                 raise AuthenticationFailed(f"the shares or the mask key of member {name} are not authentic") from exc
-        self._masks = self._masks + terms.pair_masks(self._place, self._mask_key, mask_keys, dealers=digest)
+        self._masks = self._masks + parameters.pair_masks(self._place, self._mask_key, mask_keys, dealers=digest)
         self._accepted[lists.DEALERS], self._held = digest, held
         return True
 
     def report(self, values: npt.NDArray[np.int64], features: tuple[float, ...] = ()) -> Report:
         """Masks and seals the member's vector. Send only one vector per sum: two would reveal their difference."""
         assert self._held  # otherwise there are no pair masks
-        terms, numbers = self.terms, (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
+        parameters, numbers = self.terms, (values.astype(np.uint32) + self._masks).astype("<u4").tobytes()
         content = msgspec.msgpack.encode(MaskedVector(features, numbers))
-        return Report(terms.round_id, terms.roster, self._seal("vector", content))
+        return Report(parameters.round_id, parameters.roster, self._seal("vector", content))
 
     def take_summands(self, message: Summands) -> bool:
         """Accepts the list of summed members. Returns False if it had accepted this list before."""

@@ -13,12 +13,10 @@ later cannot unmask the vector.
 
 from __future__ import annotations
 
-import msgspec
-
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.errors import PrivacyError, ProtocolError
-from p2p_labeldp.events import Event, Outcome, Reason
+from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import report, wire
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -42,7 +40,7 @@ from p2p_labeldp.protocol.peer.peer import Peer
 from p2p_labeldp.protocol.peer.restart import Past
 from p2p_labeldp.protocol.peer.state import Timer
 from p2p_labeldp.protocol.roster import OpenedRoster
-from p2p_labeldp.protocol.stored_events import JoinedAs, ReportedAs, Summed, TookList
+from p2p_labeldp.protocol.stored_events import ReportedAs, Summed, TookList
 from p2p_labeldp.protocol.summing import counts
 from p2p_labeldp.protocol.summing.member import Member, channel_key, channels
 
@@ -80,13 +78,6 @@ class SummingPeer(Peer):
     JOINING = JoiningGroup
     _member: Member | None = None
     _report: Report | None = None
-    _round_secret: bytes
-
-    def persist(self, fact: Event) -> None:
-        """Stores an event. The secret of the round is stored with the record, whose channel key derives from it."""
-        if isinstance(fact, JoinedAs):
-            fact = msgspec.structs.replace(fact, round_secret=self._round_secret)
-        super().persist(fact)
 
     def spent_elsewhere(self) -> str | None:
         """Returns why the label cannot be summed in this round, or None if it can."""
@@ -130,7 +121,7 @@ class SummingPeer(Peer):
         """Ends the round for this peer, and forgets shares and masks."""
         super().end(outcome, reason, now, receipt=receipt)
         self._member = self._report = None
-        self._round_secret = b""
+        self.round_secret = b""
 
     def _reply(self, member: Member, message: Request, now: float) -> Message:
         match message:
@@ -155,30 +146,30 @@ class SummingPeer(Peer):
 
     def _release(self, member: Member, now: float) -> Report:
         """Spends the label, and returns it with this peer's share of the noise, masked and sealed."""
-        terms, example, opened = member.terms, self.example, self.opened
+        parameters, example, opened = member.terms, self.example, self.opened
         mechanism = counts.mechanism_of(opened)
         assert opened.manifest.target_epsilon is not None
         release = Summed(
             peer=self.name,
             at=now,
             label_id=example.label_id,
-            round_id=terms.round_id.hex(),
-            roster=terms.roster.hex(),
+            round_id=parameters.round_id.hex(),
+            roster=parameters.roster.hex(),
             epsilon=opened.manifest.target_epsilon,
             label_space=opened.label_space.digest,
             num_classes=len(opened.label_space),
-            local_epsilon=masked_sums.local_epsilon(mechanism, terms.group),
+            local_epsilon=masked_sums.local_epsilon(mechanism, parameters.group),
         )
         if self.ledger.enter(release):
             self.persist(release)
         words = randomness.own_share_words(
-            self._choices(), label_id=example.label_id, round_id=terms.round_id, roster=terms.roster
+            self._choices(), label_id=example.label_id, round_id=parameters.round_id, roster=parameters.roster
         )
         values = mechanism.vector(
             example.label,
             row=counts.row_of(opened, example.features),
-            length=terms.length,
-            group=terms.group,
+            length=parameters.length,
+            group=parameters.group,
             words=words,
         )
         self._report = member.report(values, example.features)
@@ -190,13 +181,13 @@ class SummingPeer(Peer):
     def _record_key(self) -> bytes:
         """Draws or restores the secret of the round, and returns the public channel key."""
         if self._past is not None and self._past.joined.round_id == self.opened.round_id:
-            self._round_secret = self._past.joined.round_secret
+            self.round_secret = self._past.joined.round_secret
         else:
-            self._round_secret = randomness.new_round_secret(self.randomness)
+            self.round_secret = randomness.new_round_secret(self.randomness)
         return channel_key(self._choices().identity(), self.opened.round_id).public
 
     def _choices(self) -> randomness.Randomness:
-        return randomness.within_round(self.randomness, self._round_secret)
+        return randomness.within_round(self.randomness, self.round_secret)
 
     def _start_timers(self, now: float) -> None:
         super()._start_timers(now)

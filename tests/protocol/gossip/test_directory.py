@@ -80,11 +80,11 @@ def test_a_record_is_verified_before_it_is_decoded(monkeypatch):
 
     monkeypatch.setattr(record_set, "decode_payload", never)
     record_set.open_entry.cache_clear()
-    terms = {"keys": keys(1), "round_id": OPENED.round_id, "expires_by": 40.0, "now": 0.0}
+    parameters = {"keys": keys(1), "round_id": OPENED.round_id, "expires_by": 40.0, "now": 0.0}
     with pytest.raises(AuthenticationFailed):
-        open_record(bad_signature(record(2)), **terms)
+        open_record(bad_signature(record(2)), **parameters)
     with pytest.raises(AssertionError):
-        open_record(record(2), **terms)
+        open_record(record(2), **parameters)
 
 
 def test_a_restarted_member_replaces_its_record_and_an_older_one_is_refused():

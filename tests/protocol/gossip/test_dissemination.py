@@ -85,7 +85,7 @@ def test_a_named_peer_that_is_a_known_member_by_now_is_not_asked_as_another_clus
         return Offer((record(2), record(3)), b"") if number in (2, 3) else nothing(number)
 
     everybody = asked(contacts=(20,), hub=2, reply=reply, until=3.0)
-    assert everybody[:3] == [20, 2, 2]  # the stranger, whom it named first, and that one as a mate and hub
+    assert everybody[:3] == [20, 2, 2]  # the outsider, whom it named first, and that one as a member and hub
     assert everybody[3] == (3 if kept else 20)
 
 

@@ -157,12 +157,12 @@ def closing_peer(*, holds=True):
         if not hand.sent(Ask):  # it selected itself
             continue
         send = hand.sent(Ask)[0]
-        mate = next(i for i in MEMBERS if address(i) == send.to)
+        member = next(i for i in MEMBERS if address(i) == send.to)
         if holds:
             hand.answer(send, Answer(b"box"), DEADLINES.join + 6.0)
         hand.run(DEADLINES.exchange)
         assert hand.machine.state is PeerState.CLOSING
-        return hand, mate
+        return hand, member
     raise AssertionError("no seed draws another")
 
 
@@ -183,8 +183,8 @@ def test_a_peer_signs_one_ready_record_at_the_exchange_deadline(holds):
 
 
 def test_a_peer_reports_when_enough_members_hold_an_answer():
-    hand, mate = closing_peer()
-    push(hand, ready(mate), ready(others(mate)[0]))
+    hand, member = closing_peer()
+    push(hand, ready(member), ready(others(member)[0]))
     hand.run(DEADLINES.closing)
     assert hand.machine.state is PeerState.REPORTING
 
@@ -213,11 +213,11 @@ def test_a_peer_without_an_answer_abstains_even_if_all_others_have_one():
 
 
 def test_an_invalid_ready_record_is_logged_without_an_exception():
-    hand, mate = closing_peer()
+    hand, member = closing_peer()
     before = len(hand.facts(Rejected))
-    push(hand, *REFUSED.values(), ready(mate))
+    push(hand, *REFUSED.values(), ready(member))
     assert len(hand.facts(Rejected)) == before + len(REFUSED)
-    assert keys(mate).peer_id in hand.machine.my.closing.records
+    assert keys(member).peer_id in hand.machine.my.closing.records
 
 
 def test_a_contradiction_of_a_process_with_the_same_key_ends_as_not_ready_without_an_exception():
@@ -228,13 +228,13 @@ def test_a_contradiction_of_a_process_with_the_same_key_ends_as_not_ready_withou
 
 
 def test_ready_records_are_sent_and_requested_by_gossip():
-    hand, mate = closing_peer()
-    digest = Digest(TOLERANT.round_id, Topic.CLOSING, 0, b"", (ready(mate),))
-    reply = hand.receive(digest, keys(mate).peer_id, DEADLINES.exchange + 1.0)
+    hand, member = closing_peer()
+    digest = Digest(TOLERANT.round_id, Topic.CLOSING, 0, b"", (ready(member),))
+    reply = hand.receive(digest, keys(member).peer_id, DEADLINES.exchange + 1.0)
     assert isinstance(reply, Offer)
-    assert set(reply.records) == {ready(1), ready(mate)}
+    assert set(reply.records) == {ready(1), ready(member)}
     other_cluster = Digest(TOLERANT.round_id, Topic.CLOSING, 1, b"", ())
-    assert hand.receive(other_cluster, keys(mate).peer_id, DEADLINES.exchange + 1.0) == Refusal(
+    assert hand.receive(other_cluster, keys(member).peer_id, DEADLINES.exchange + 1.0) == Refusal(
         "not_closing", retry=True
     )
 
@@ -247,8 +247,8 @@ def test_a_peer_without_a_roster_tells_others_to_ask_again():
 
 
 def test_a_peer_gossips_until_it_has_all_ready_records():
-    hand, mate = closing_peer()
-    push(hand, ready(mate), now=DEADLINES.exchange)
+    hand, member = closing_peer()
+    push(hand, ready(member), now=DEADLINES.exchange)
     before = len(hand.sent(Digest))
     hand.run(DEADLINES.exchange + 5.0)
     asked = hand.sent(Digest)[before:]
@@ -300,15 +300,15 @@ def test_a_hub_asks_random_members():
 
 
 def test_messages_of_another_round_are_refused():
-    hand, mate = closing_peer()
+    hand, member = closing_peer()
     for message in (
         Digest(OPENED.round_id, Topic.CLOSING, 0, b"", ()),
         Digest(OPENED.round_id, Topic.DIRECTORY, 0, b"", ()),
-        Push(OPENED.round_id, Topic.CLOSING, (ready(mate),)),
+        Push(OPENED.round_id, Topic.CLOSING, (ready(member),)),
         Push(OPENED.round_id, Topic.DIRECTORY, (record(8, opened=TOLERANT),)),
     ):
-        assert hand.receive(message, keys(mate).peer_id, DEADLINES.exchange + 1.0) == Refusal("another_round")
-    assert keys(mate).peer_id not in hand.machine.my.closing.records
+        assert hand.receive(message, keys(member).peer_id, DEADLINES.exchange + 1.0) == Refusal("another_round")
+    assert keys(member).peer_id not in hand.machine.my.closing.records
     assert keys(8).peer_id not in hand.machine.directory.mates
 
 
@@ -343,9 +343,10 @@ def reports_of(h):
             tuple(envelopes[i, holding] for i, holding in zip(FOUR, declared, strict=True) if holding is not None)
         )
         return {
-            (i, mate): found.verdict(me=keys(i).peer_id, mate=keys(mate).peer_id, holding=bool(declared[i - 1])) is None
+            (i, member): found.verdict(me=keys(i).peer_id, mate=keys(member).peer_id, holding=bool(declared[i - 1]))
+            is None
             for i in FOUR
-            for mate in FOUR
+            for member in FOUR
         }
 
     def play(fates, draws):

@@ -23,7 +23,7 @@ def test_few_calls_are_open_at_once_and_each_end_starts_the_next():
     assert len({send.to for send in hand.sent(Push)}) == len(hand.sent(Push)) == AT_ONCE + 3
 
 
-def test_strangers_cannot_make_the_learner_flood_one_address():
+def test_other_peers_cannot_make_the_learner_flood_one_address():
     hand = started()
     for i in range(1, 12):
         hand.receive(CallBack("victim", 80), keys(i).peer_id, 0.1)

@@ -241,9 +241,9 @@ def test_a_report_under_another_clusters_roster_is_refused():
 def test_refused_reports_are_logged():
     hand = accepting()
     hand.receive(report(hand, 9), keys(9).peer_id, NOW)
-    (fact,) = hand.facts(Rejected)
-    assert "not_in_roster" in fact.about
-    assert keys(9).peer_id.hex()[:16] in fact.about
+    (event,) = hand.facts(Rejected)
+    assert "not_in_roster" in event.about
+    assert keys(9).peer_id.hex()[:16] in event.about
 
 
 @pytest.mark.parametrize(
@@ -260,8 +260,8 @@ def test_a_final_refusal_is_logged_with_its_reason(message, now, reason):
     hand = accepting()
     before = len(hand.facts(Rejected))
     assert hand.receive(message, keys(1).peer_id, now) == Refusal(reason)
-    (fact,) = hand.facts(Rejected)[before:]
-    assert fact.about == f"{type(message).__name__} of {keys(1).peer_id.hex()[:16]}: {reason}"
+    (event,) = hand.facts(Rejected)[before:]
+    assert event.about == f"{type(message).__name__} of {keys(1).peer_id.hex()[:16]}: {reason}"
 
 
 def test_a_refusal_with_retry_is_not_logged():

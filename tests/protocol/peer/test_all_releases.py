@@ -14,7 +14,7 @@ SUM_LOCAL = 0.606  # of SMALL_SUM among three members, rounded up
 
 
 def outcomes(state, *rounds, **limits):
-    return [Round(**terms).play(state, **limits) for terms in rounds]
+    return [Round(**parameters).play(state, **limits) for parameters in rounds]
 
 
 @pytest.mark.parametrize(("budget", "outcome"), [(1.09, "label_spent"), (1.1, "reported")])

@@ -116,10 +116,10 @@ def test_only_the_learner_sends_rosters_and_timetables_and_only_in_a_round_with_
 def test_a_peer_follows_the_timetable_and_its_ready_record_names_it():
     hand, begin = with_roster(), signed()
     assert say(hand, begin) == say(hand, begin) == Done()
-    assert [fact.timetable for fact in hand.persisted(TimedBy)] == [begin.timetable]
+    assert [event.timetable for event in hand.persisted(TimedBy)] == [begin.timetable]
     hand.run(ENDS.exchange)
     assert len(hand.sent(Ask)) >= 1
-    assert [fact.at for fact in hand.persisted(Ready)] == [ENDS.exchange]
+    assert [event.at for event in hand.persisted(Ready)] == [ENDS.exchange]
     (own,) = hand.machine.my.closing.records
     assert own.content.roster == timetable.followed(hand.machine.my.roster.digest, begin.timetable)
     assert own.content.roster != hand.machine.my.roster.digest

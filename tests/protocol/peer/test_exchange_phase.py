@@ -91,7 +91,7 @@ def test_a_peer_that_selects_itself_calls_as_many_members_and_takes_its_own_answ
     hand, other = drawn(1), drawn(3)
     assert not hand.sent(Ask)
     assert len(hand.sent(Probe)) == len(other.sent(Probe)) + len(other.sent(Ask)) == 4
-    assert [fact.asker for fact in hand.facts(Answered)] == [1]
+    assert [event.asker for event in hand.facts(Answered)] == [1]
     assert len(hand.persisted(Held)) == 1
     assert opened_box(hand.machine.my.exchange.box, 1) == bytes([hand.persisted(Flipped)[0].flipped_label])
 
@@ -111,7 +111,7 @@ def test_after_a_failure_only_the_same_member_is_asked_again(reason, expected):
     assert failed > 1
     assert {send.to for send in hand.sent(Ask)} == {address(3)}
     assert len({send.message.ask_id for send in hand.sent(Ask)}) == 1
-    assert [fact.mate for fact in hand.persisted(Asked)] == [3]
+    assert [event.mate for event in hand.persisted(Asked)] == [3]
     assert hand.end == (Outcome.ABSTAINED, expected)
 
 
@@ -192,7 +192,7 @@ def shape(machine):
 def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(ahead, script):
     hand = committed() if ahead else None
     machine = hand.machine if hand else peer()
-    ends, mates, effects = 0, set(), []
+    ends, members, effects = 0, set(), []
     for now, (kind, what, number) in sorted(script, key=lambda step: step[0]):
         before = shape(machine)
         try:
@@ -214,9 +214,9 @@ def test_any_input_in_any_state_is_legal_or_raises_and_changes_nothing(ahead, sc
             continue
         new = machine.effects()
         effects += new
-        mates |= {e.fact.mate for e in new if isinstance(e, Persist) and isinstance(e.fact, Asked)}
+        members |= {e.fact.mate for e in new if isinstance(e, Persist) and isinstance(e.fact, Asked)}
         ends += sum(1 for e in new if isinstance(e, Persist) and isinstance(e.fact, Ended))
-    assert len(mates) <= 1
+    assert len(members) <= 1
     assert ends == (machine.state is PeerState.ENDED)
 
 

@@ -97,7 +97,7 @@ def test_the_label_is_spent_once_and_before_the_first_answer():
     told = {asked(hand, asker) for asker in (2, 3)}
     assert {ledger.flipped("1")} == told
     persisted = [effect.fact for effect in hand.effects if isinstance(effect, Persist)]
-    kinds = [type(fact) for fact in persisted if isinstance(fact, Flipped | Answered)]
+    kinds = [type(event) for event in persisted if isinstance(event, Flipped | Answered)]
     assert kinds == [Flipped, AnsweredWith, AnsweredWith]
 
 
@@ -126,7 +126,7 @@ def test_a_peer_with_a_spent_label_refuses_another_round():
     zero, one = (start(label=label, opened=OTHER, ledger=Ledger([release()])) for label in (0, 1))
     assert zero.end == SPENT
     assert zero.effects == one.effects
-    assert [fact.about for fact in zero.facts(Rejected)] == ["label spent: '1' was released in another round"]
+    assert [event.about for event in zero.facts(Rejected)] == ["label spent: '1' was released in another round"]
     digest = Digest(OTHER.round_id, Topic.DIRECTORY, 0, b"", ())
     assert zero.receive(digest, keys(2).peer_id, 1.0) == Refusal("takes_no_part")
     assert zero.label_is_untouched
@@ -141,7 +141,7 @@ def test_a_label_that_was_released_in_another_label_space_is_refused(classes, an
     ledger = Ledger([released], another_roster=another_roster)
     hand = start(ledger=ledger)
     assert hand.end == SPENT
-    assert [fact.about for fact in hand.facts(Rejected)] == ["label spent: '1' was released in another label space"]
+    assert [event.about for event in hand.facts(Rejected)] == ["label spent: '1' was released in another label space"]
     with pytest.raises(LabelAlreadyReleased, match="label space"):
         ledger.enter(release())
     for control in (Ledger([release()]), Ledger([release(label_space=released.label_space, label_id="another")])):
@@ -169,7 +169,7 @@ def test_a_spent_label_is_refused_in_another_roster_of_the_same_round():
     zero, one = (six(label=label, ledger=Ledger([release(flip_probability=SIX_FLIP)])) for label in (0, 1))
     assert zero.end == SPENT
     assert zero.effects == one.effects
-    assert [fact.about for fact in zero.facts(Rejected)] == ["label spent: '1' was released in another roster"]
+    assert [event.about for event in zero.facts(Rejected)] == ["label spent: '1' was released in another roster"]
     assert zero.label_is_untouched
     assert six(ledger=Ledger()).machine.state is PeerState.EXCHANGING
 
@@ -185,7 +185,7 @@ def test_another_flip_probability_is_always_refused(another_roster):
     assert zero.end == SPENT
     assert zero.effects == one.effects
     text = f"label spent: '1' was released at flip probability {FLIP!r}, not {SIX_FLIP!r}"
-    assert [fact.about for fact in zero.facts(Rejected)] == [text]
+    assert [event.about for event in zero.facts(Rejected)] == [text]
     assert zero.label_is_untouched
 
 
@@ -194,7 +194,7 @@ def test_another_allowed_roster_gets_the_same_flipped_label_and_is_recorded():
         ledger = Ledger([release(flipped=flipped, flip_probability=SIX_FLIP)], another_roster=True)
         hand = six(ledger=ledger)
         assert asked(hand, envelope=OTHER_ROSTER) == flipped
-        assert [fact.flipped_label for fact in hand.persisted(Flipped)] == [flipped]
+        assert [event.flipped_label for event in hand.persisted(Flipped)] == [flipped]
         assert ledger.holds("1", round_id=OPENED.round_id, roster=open_roster(OTHER_ROSTER).digest)
 
 
@@ -230,13 +230,13 @@ def test_a_peer_without_its_ledger_repeats_its_flip_and_its_selected_member():
     again = [life(number, label=label) for number in range(30) for label in (0, 1)]
     assert lives == again
     assert {told for told, _ in lives[::2]} == {0, 1}  # some of the thirty flip
-    assert len({mate for _, mate in lives}) == 5
+    assert len({member for _, member in lives}) == 5
 
 
 def test_in_another_round_a_peer_repeats_its_flip_but_not_its_selected_member():
     here, there = ([life(number, opened=opened) for number in range(30)] for opened in (OPENED, OTHER))
     assert [told for told, _ in here] == [told for told, _ in there]
-    assert [mate for _, mate in here] != [mate for _, mate in there]
+    assert [member for _, member in here] != [member for _, member in there]
 
 
 def test_at_another_flip_probability_the_random_word_differs():

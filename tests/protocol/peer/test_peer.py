@@ -50,8 +50,8 @@ def popular(study):
     """Returns a round without faults, and the peer that most others selected."""
     scene = Scene(study).play()
     assert set(scene.ends().values()) == {REPORTED}
-    mate = max(range(len(study)), key=lambda i: len(askers_of(scene, i) - {i}))
-    return scene, mate, askers_of(scene, mate)
+    member = max(range(len(study)), key=lambda i: len(askers_of(scene, i) - {i}))
+    return scene, member, askers_of(scene, member)
 
 
 @pytest.fixture(scope="module")
@@ -63,37 +63,37 @@ def tolerant(study_of):
 def test_without_faults_all_peers_report_and_each_asks_one_member(study_of):
     scene = Scene(study_of()).play()
     assert scene.ends() == dict.fromkeys(range(80), REPORTED)
-    assert asked(scene) == {peer: {mate} for peer, mate in scene.mates().items() if mate != peer}
+    assert asked(scene) == {peer: {member} for peer, member in scene.mates().items() if member != peer}
     assert len(scene.facts(Answered)) == len(scene.facts(Accepted)) == 80
     assert scene.facts(Flipped) == []  # kept by its peer
 
 
 def test_only_peers_that_selected_a_crashed_member_abstain(tolerant):
-    _, mate, askers = popular(tolerant)
+    _, member, askers = popular(tolerant)
     scene = Scene(tolerant)
-    scene.lose(mate, EARLY)
+    scene.lose(member, EARLY)
     ends = scene.play().ends()
-    assert len(askers - {mate}) >= 2
-    assert {ends[i] for i in askers - {mate}} == {(Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)}
-    assert {ends[i] for i in range(20) if i not in askers | {mate}} == {REPORTED}
-    assert set(ends) == set(range(20)) - {mate}
-    assert askers - {mate} <= askers_of(scene, mate)
+    assert len(askers - {member}) >= 2
+    assert {ends[i] for i in askers - {member}} == {(Outcome.ABSTAINED, Reason.MATE_UNREACHABLE)}
+    assert {ends[i] for i in range(20) if i not in askers | {member}} == {REPORTED}
+    assert set(ends) == set(range(20)) - {member}
+    assert askers - {member} <= askers_of(scene, member)
     assert all(len(whom) == 1 for whom in asked(scene).values())
 
 
 def test_peers_whose_selected_member_crashes_before_the_closing_phase_abstain(tolerant):
-    _, mate, askers = popular(tolerant)
+    _, member, askers = popular(tolerant)
     scene = Scene(tolerant)
-    scene.lose(mate, AFTER_ASKS)
+    scene.lose(member, AFTER_ASKS)
     ends = scene.play().ends()
-    assert {ends[i] for i in askers - {mate}} == {(Outcome.ABSTAINED, Reason.MATE_NOT_READY)}
-    assert {ends[i] for i in range(20) if i not in askers | {mate}} == {REPORTED}
+    assert {ends[i] for i in askers - {member}} == {(Outcome.ABSTAINED, Reason.MATE_NOT_READY)}
+    assert {ends[i] for i in range(20) if i not in askers | {member}} == {REPORTED}
 
 
 @pytest.mark.parametrize("until", [float("inf"), 24.0])
 def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(tolerant, until):
-    _, mate, askers = popular(tolerant)
-    scene = Scene(tolerant, deaf={mate: lambda now: now < until}).play()
+    _, member, askers = popular(tolerant)
+    scene = Scene(tolerant, deaf={member: lambda now: now < until}).play()
     assert scene.unheard >= len(askers)
     ends = scene.ends()
     assert {ends[i] for i in askers} == {(Outcome.ABSTAINED, Reason.MATE_TIMEOUT)}
@@ -106,11 +106,11 @@ def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(toler
 def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(study_of):
     """A request without a reply is repeated after its timeout."""
     study = study_of(seed=1, sizes=(20,), deadlines=Deadlines(join=16.0, exchange=56.0, closing=64.0, report=70.0))
-    mates = Scene(study).play().mates()
+    members = Scene(study).play().mates()
     scene = Scene(study, deaf={i: lambda now: now < 42.0 for i in range(20)}).play()
     assert scene.unheard
     assert scene.ends() == dict.fromkeys(range(20), REPORTED)
-    assert scene.mates() == mates
+    assert scene.mates() == members
 
 
 def test_if_only_one_member_answers_no_peer_reports(study_of):
@@ -120,7 +120,7 @@ def test_if_only_one_member_answers_no_peer_reports(study_of):
     scene = Scene(study, deaf=deaf).play()
     assert set(scene.ends()) == set(range(20))
     reasons = collections.Counter(reason for _, reason in scene.ends().values())
-    holding = sum(mate in (peer, hearing) for peer, mate in scene.mates().items())
+    holding = sum(member in (peer, hearing) for peer, member in scene.mates().items())
     assert reasons == {Reason.MATE_TIMEOUT: 20 - holding, Reason.TOO_FEW_HOLDING: holding}
     assert scene.facts(Accepted) == []
     assert holding > 1  # a peer that selected the answering member held an answer, but did not report it
@@ -133,7 +133,7 @@ def test_peers_report_if_the_losses_are_within_the_tolerated_share(study_of):
         scene.lose(i, AFTER_ASKS)
     ends = scene.play().ends()
     outcomes = collections.Counter(ends.values())
-    lost = sum(mate in (3, 17) for peer, mate in scene.mates().items() if peer not in (3, 17))
+    lost = sum(member in (3, 17) for peer, member in scene.mates().items() if peer not in (3, 17))
     assert outcomes == {REPORTED: 38 - lost, (Outcome.ABSTAINED, Reason.MATE_NOT_READY): lost}
     assert len(scene.facts(Accepted)) == 38 - lost
 
@@ -149,10 +149,12 @@ def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(st
     (roster_,) = scene.collector.rosters.values()
     assert roster_.plan == usual.collector.rosters[0].plan  # the guarantee is the roster's
     abstained = {i for i, end in ends.items() if end == (Outcome.ABSTAINED, Reason.MATE_NOT_READY)}
-    assert abstained == {i for i, mate in scene.mates().items() if mate < 3 and i >= 3}
+    assert abstained == {i for i, member in scene.mates().items() if member < 3 and i >= 3}
     assert {ends[i] for i in range(3, 60) if i not in abstained} == {REPORTED}
     assert len(abstained) >= 2
-    assert asked(scene) == {peer: {mate} for peer, mate in usual.mates().items() if mate != peer}  # no second member
+    assert asked(scene) == {
+        peer: {member} for peer, member in usual.mates().items() if member != peer
+    }  # no second member
 
 
 def test_all_peers_abstain_below_the_holding_minimum(study_of):
@@ -219,21 +221,21 @@ def test_messages_do_not_depend_on_a_peers_label(study_of, fault):
         study = study_of(
             seed=5, sizes=(20,), labels=labels, tolerated_loss=0.4, minimum_size=21 if fault == "small" else 20
         )
-        scene = Scene(study, deaf={mate: lambda _: True} if fault == "deaf" else {})
+        scene = Scene(study, deaf={member: lambda _: True} if fault == "deaf" else {})
         if fault == "gone":
-            scene.lose(mate, EARLY)
+            scene.lose(member, EARLY)
         if fault == "learner gone":
             scene.lose_learner(EARLY)
         return scene.play()
 
     usual, victim, _ = popular(study_of(seed=5, sizes=(20,)))
-    mate = usual.mates()[victim]
+    member = usual.mates()[victim]
     zero, one = play(0), play(1)
     assert zero.deliveries() == one.deliveries()
     assert len(zero.deliveries()) > 100
 
     def apart(scene):
-        return [fact for fact in scene.network.facts if not isinstance(fact, Accepted)]
+        return [event for event in scene.network.facts if not isinstance(event, Accepted)]
 
     assert apart(zero) == apart(one)
     told = [[(f.peer, f.label) for f in scene.facts(Accepted)] for scene in (zero, one)]
@@ -299,7 +301,7 @@ def test_after_a_delay_all_due_timers_are_handled_in_order(now):
     hand.tell(*(record(i) for i in MEMBERS[1:]))
     hand.machine.wake(now)
     hand.settle()
-    assert [fact.records for fact in hand.facts(Gathered)] == [5]
+    assert [event.records for event in hand.facts(Gathered)] == [5]
     assert len(hand.persisted(Ended)) == (now >= DEADLINES.exchange)
 
 
@@ -321,7 +323,7 @@ def test_messages_for_a_learner_are_refused_and_logged(message):
 
 def test_a_deployed_peer_is_named_by_its_id():
     hand = gathered(opened=open_round(study=False), study=False)
-    assert {fact.peer for fact in hand.facts(Gathered)} == {keys(1).peer_id.hex()}
+    assert {event.peer for event in hand.facts(Gathered)} == {keys(1).peer_id.hex()}
 
 
 @pytest.mark.parametrize("ringing", [True, False])

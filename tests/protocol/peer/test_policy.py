@@ -42,9 +42,9 @@ LIMITS = {
 }
 
 
-def wanting(limits, *, label=0, **terms):
+def wanting(limits, *, label=0, **parameters):
     """Returns a peer with these limits that got the roster of an honest learner."""
-    opened = open_round(**terms)
+    opened = open_round(**parameters)
     return given(roster(opened=opened), hand=gathered(opened=opened, label=label, policy=Policy(**limits)))
 
 
@@ -53,7 +53,7 @@ def test_a_peer_refuses_a_roster_that_exceeds_a_limit_and_says_why(view):
     strict, lax, text = LIMITS[view]
     hand = wanting(strict)
     assert hand.end == REFUSED
-    assert [fact.about for fact in hand.facts(Rejected)] == [text]
+    assert [event.about for event in hand.facts(Rejected)] == [text]
     hand.run(DEADLINES.report + 10)
     assert hand.label_is_untouched
     assert not hand.facts(Committed)
@@ -82,13 +82,13 @@ def test_a_larger_flip_probability_than_planned_can_satisfy_a_stricter_limit():
 
 def test_a_limit_takes_the_tolerated_losses_into_account():
     """At the same flip probability, three of five answers hide a label less than five of five."""
-    terms = {"target_epsilon": None, "flip_probability": FLIP, "tolerated_loss": 0.4}
+    parameters = {"target_epsilon": None, "flip_probability": FLIP, "tolerated_loss": 0.4}
     all_hold, three_hold = (planning.roster_epsilon(5, h, FLIP, 1 / 25) for h in (5, 3))
     limit = (all_hold + three_hold) / 2
     assert all_hold < limit < three_hold
-    assert wanting({"epsilon": limit}, **terms).end == REFUSED
-    assert wanting({"epsilon": 1.01 * three_hold}, **terms).machine.state is PeerState.EXCHANGING
-    assert wanting({"epsilon": limit}, **{**terms, "tolerated_loss": 0.05}).machine.state is PeerState.EXCHANGING
+    assert wanting({"epsilon": limit}, **parameters).end == REFUSED
+    assert wanting({"epsilon": 1.01 * three_hold}, **parameters).machine.state is PeerState.EXCHANGING
+    assert wanting({"epsilon": limit}, **{**parameters, "tolerated_loss": 0.05}).machine.state is PeerState.EXCHANGING
 
 
 def test_a_roster_below_the_peers_own_minimum_is_refused():
@@ -179,12 +179,12 @@ def test_peers_of_a_local_run_have_its_policy(study_of):
     larger local epsilon."""
     study = study_of(seed=3, sizes=(5, 23), target_epsilon=1.0)
     free = virtual.play(study)
-    assert {fact.outcome for fact in free.facts if isinstance(fact, Ended)} == {Outcome.REPORTED}
+    assert {event.outcome for event in free.facts if isinstance(event, Ended)} == {Outcome.REPORTED}
     small, large = (local_epsilon(found.flip_probability) for found in free.collected.rosters)
     limited = virtual.play(with_policy(study, Policy(local_epsilon=(small + large) / 2)))
-    ends = [(fact.outcome, fact.reason) for fact in limited.facts if isinstance(fact, Ended)]
+    ends = [(event.outcome, event.reason) for event in limited.facts if isinstance(event, Ended)]
     assert sorted(ends, key=str) == sorted([(Outcome.REPORTED, None)] * 5 + [REFUSED] * 23, key=str)
-    assert sum(isinstance(fact, Rejected) for fact in limited.facts) >= 23
+    assert sum(isinstance(event, Rejected) for event in limited.facts) >= 23
     strict = virtual.play(with_policy(study, Policy(local_epsilon=small / 2)))
     assert not [f for f in strict.facts if isinstance(f, Asked | Answered | Reported | Flipped)]
     assert strict.collected.reports == ()
@@ -203,9 +203,9 @@ def test_whole_rounds_of_both_labels_are_the_same_when_some_refuse(study_of):
         return virtual.play(with_policy(study, Policy(local_epsilon=2.6)))
 
     zero, one = played(0), played(1)
-    refused = [fact for fact in zero.facts if isinstance(fact, Ended) and fact.reason is Reason.POLICY]
+    refused = [event for event in zero.facts if isinstance(event, Ended) and event.reason is Reason.POLICY]
     assert 0 < len(refused) < 28
-    told = [[fact for fact in one_of.facts if type(fact).__name__ != "Accepted"] for one_of in (zero, one)]
+    told = [[event for event in one_of.facts if type(event).__name__ != "Accepted"] for one_of in (zero, one)]
     assert told[0] == told[1]
 
 

@@ -119,7 +119,7 @@ def test_a_second_answer_is_ignored():
     first, second, *_ = hand.sent(Ask)
     hand.answer(second, Answer(b"box"), DEADLINES.exchange - 0.4)
     hand.answer(first, Answer(b"another"), DEADLINES.exchange - 0.3)
-    assert [fact.box for fact in hand.persisted(Held)] == [b"box"]
+    assert [event.box for event in hand.persisted(Held)] == [b"box"]
 
 
 def test_the_answer_is_stored_only_when_no_call_is_open():
@@ -129,7 +129,7 @@ def test_the_answer_is_stored_only_when_no_call_is_open():
     hand.answer(hand.sent(Ask)[0], Answer(b"box"), DEADLINES.join + 6.0)
     assert not hand.persisted(Held)
     hand.answer(next(send for send in hand.sent(Probe) if send.to in hand.silent), Done(), DEADLINES.join + 6.1)
-    assert [fact.at for fact in hand.persisted(Held)] == [DEADLINES.join + 6.1]
+    assert [event.at for event in hand.persisted(Held)] == [DEADLINES.join + 6.1]
 
 
 def test_a_deployed_peer_draws_the_same_members_for_the_same_roster_only():
@@ -192,7 +192,7 @@ def test_a_member_answers_an_older_peer_that_sends_it_both_a_probe_and_its_label
     assert hand.receive(PROBE, keys(2).peer_id, NOW) == Done()
     other = msgspec.structs.replace(ask(2), ask_id=b"x" * 16)
     assert hand.receive(other, keys(2).peer_id, NOW) == Refusal("second_ask")
-    assert [fact.asker for fact in hand.persisted(Answered)] == [2]
+    assert [event.asker for event in hand.persisted(Answered)] == [2]
 
 
 def test_the_log_of_a_refused_call_names_neither_its_kind_nor_its_sender():
@@ -200,7 +200,7 @@ def test_the_log_of_a_refused_call_names_neither_its_kind_nor_its_sender():
     hand.run(DEADLINES.exchange)
     for sender, call in ((2, PROBE), (3, ask(3))):
         hand.receive(call, keys(sender).peer_id, DEADLINES.exchange)
-    assert [fact.about for fact in hand.facts(Rejected)] == ["label request or probe: too_late"] * 2
+    assert [event.about for event in hand.facts(Rejected)] == ["label request or probe: too_late"] * 2
 
 
 @pytest.mark.parametrize(("silent", "ready"), [(0, True), (1, True), (2, False), (5, False)])
@@ -265,7 +265,7 @@ def test_a_restarted_peer_calls_the_same_members_again_also_if_it_holds_an_answe
 
 def test_a_peer_that_restarts_in_the_closing_phase_still_knows_which_member_was_silent():
     hand = exchanging(FIVE[:1])
-    assert [fact.silent for fact in hand.persisted(ReadyWith)] == [ids(FIVE[:1])]
+    assert [event.silent for event in hand.persisted(ReadyWith)] == [ids(FIVE[:1])]
     again = told(back(hand, DEADLINES.exchange + 0.5), MANY[1:])
     again.run(DEADLINES.closing)
     assert again.end == (Outcome.ABSTAINED, Reason.NOT_READY)

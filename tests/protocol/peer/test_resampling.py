@@ -161,7 +161,7 @@ def test_every_state_and_event_is_legal_or_raises_and_changes_nothing():
 @given(st.lists(st.sampled_from([*STEPS, "answer"]), max_size=12))
 def test_any_sequence_of_events_is_legal_or_raises_and_changes_nothing(events):
     one = exchange()
-    mates = set()
+    members = set()
     for event in events:
         before = (one.state, one.box, one.mate)
         try:
@@ -173,6 +173,6 @@ def test_any_sequence_of_events_is_legal_or_raises_and_changes_nothing(events):
         except LocalProtocolError:
             assert (one.state, one.box, one.mate) == before
             assert (before[0], event) not in TRANSITIONS
-        mates |= {one.mate} - {None}
-        assert len(mates) <= 1
+        members |= {one.mate} - {None}
+        assert len(members) <= 1
         assert one.holding == (one.box is not None)

@@ -64,13 +64,13 @@ def deaths(study, undisturbed):
     def of_all(before, away):
         return list(play(before, away, object))
 
-    def play(before, away, kinds, **terms):
+    def play(before, away, kinds, **parameters):
         for kill, event in enumerate(undisturbed.stored):
             if isinstance(event, kinds):
-                yield Lives(study, kill=kill, before=before, away=away, **terms).play()
+                yield Lives(study, kill=kill, before=before, away=away, **parameters).play()
 
-    def rounds(before, away, kinds=object, **terms):
-        return play(before, away, kinds, **terms) if terms else of_all(before, away)
+    def rounds(before, away, kinds=object, **parameters):
+        return play(before, away, kinds, **parameters) if parameters else of_all(before, away)
 
     return rounds
 
@@ -88,7 +88,7 @@ def test_after_a_crash_at_any_event_nothing_happens_twice_and_no_accepted_report
 
 @pytest.mark.parametrize("before", [True, False])
 def test_the_stored_events_are_enough_even_with_new_randomness_after_the_restart(deaths, before):
-    for lives in deaths(before, IN_TIME, fresh_coins=True):
+    for lives in deaths(before, IN_TIME, fresh_randomness=True):
         assert lives.violations() == [], (lives.victim, lives.fatal)
 
 
@@ -101,7 +101,7 @@ def test_the_randomness_alone_repeats_a_flip_and_a_selection_that_were_not_store
 @pytest.mark.parametrize(
     ("loses", "found"),
     [
-        (DRAW, "an ask left for a second mate"),
+        (DRAW, "an ask left for a second member"),
         ((Flipped,), "flipped its label a second time"),
         ((AcceptedFrom,), "is lost"),
     ],
@@ -109,7 +109,9 @@ def test_the_randomness_alone_repeats_a_flip_and_a_selection_that_were_not_store
 def test_lost_events_and_new_randomness_are_detected(deaths, loses, found):
     """Control: without stored events and with new randomness, a restarted peer repeats actions with other results."""
     seen = [
-        line for lives in deaths(False, IN_TIME, loses, loses=loses, fresh_coins=True) for line in lives.violations()
+        line
+        for lives in deaths(False, IN_TIME, loses, loses=loses, fresh_randomness=True)
+        for line in lives.violations()
     ]
     assert any(found in line for line in seen)
 
@@ -147,15 +149,15 @@ def test_a_restarted_learner_publishes_stored_rosters(deaths, before, fatal):
     killed = [lives for lives in deaths(before, IN_TIME) if isinstance(lives.fatal, fatal)]
     assert killed
     for lives in killed:
-        (kept,) = (fact for fact in lives.disks[LEARNER].written if isinstance(fact, Rostered))
-        signed = {fact for fact in lives.network.facts if isinstance(fact, Signed)}
-        listed = {fact for fact in lives.network.facts if isinstance(fact, Listed)}
-        assert {(fact.cluster, fact.size, fact.at) for fact in signed} == {(0, PEERS, kept.at)}
-        assert {(fact.cluster, fact.peer, fact.at) for fact in listed} == {(0, i, kept.at) for i in range(PEERS)}
+        (kept,) = (event for event in lives.disks[LEARNER].written if isinstance(event, Rostered))
+        signed = {event for event in lives.network.facts if isinstance(event, Signed)}
+        listed = {event for event in lives.network.facts if isinstance(event, Listed)}
+        assert {(event.cluster, event.size, event.at) for event in signed} == {(0, PEERS, kept.at)}
+        assert {(event.cluster, event.peer, event.at) for event in listed} == {(0, i, kept.at) for i in range(PEERS)}
 
 
 def test_a_peer_that_restarts_at_another_address_with_its_clock_set_back_still_gets_its_requests(deaths, undisturbed):
-    asked = {fact.mate for fact in undisturbed.facts if isinstance(fact, AskedFor)}
+    asked = {event.mate for event in undisturbed.facts if isinstance(event, AskedFor)}
     moved = [lives for lives in deaths(False, IN_TIME, CommittedTo, moved=True) if lives.victim in asked]
     assert moved
     for lives in moved:
@@ -265,7 +267,9 @@ def test_a_restarted_learner_can_publish_its_earlier_events_again(deaths, undist
     """Together with its later events, these are all events of the round."""
 
     def told(facts):
-        return {repr(fact) for fact in facts if isinstance(fact, Signed | Listed | Accepted)}  # rosters perhaps twice
+        return {
+            repr(event) for event in facts if isinstance(event, Signed | Listed | Accepted)
+        }  # rosters perhaps twice
 
     lives = [one for one in deaths(True, IN_TIME) if one.victim == LEARNER]
     assert {type(one.fatal) for one in lives} >= {Rostered, AcceptedFrom}
@@ -273,5 +277,5 @@ def test_a_restarted_learner_can_publish_its_earlier_events_again(deaths, undist
         retold = list(one.machines[LEARNER].retell(one.disks[LEARNER].facts()))
         assert told(retold) == told(one.network.facts)
         assert len(told(retold)) == 1 + 2 * PEERS
-        assert [fact.id for fact in retold if isinstance(fact, Opened)] == [one.keys.peer_id.hex()[:SHORT_ID]]
+        assert [event.id for event in retold if isinstance(event, Opened)] == [one.keys.peer_id.hex()[:SHORT_ID]]
     assert list(undisturbed.machines[LEARNER].retell([])) == []

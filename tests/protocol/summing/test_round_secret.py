@@ -37,8 +37,8 @@ def repeated(played, state, joined, events):
 
 
 def numbers(played, sealed, roster):
-    terms = counts.terms_of(played.opened, roster=roster, members=tuple(sorted(keys.peer_id for keys in KEYS)))
-    content = ROUND_KEYS.open(sealed, info=terms.info("vector", ME))
+    parameters = counts.terms_of(played.opened, roster=roster, members=tuple(sorted(keys.peer_id for keys in KEYS)))
+    content = ROUND_KEYS.open(sealed, info=parameters.info("vector", ME))
     return np.frombuffer(msgspec.msgpack.decode(content, type=MaskedVector).numbers, dtype="<u4").tolist()
 
 

@@ -34,16 +34,20 @@ from p2p_labeldp.randomness import Secret, own_share_words
 @pytest.fixture
 def masked(study_of):
     def make(seed=0, classes=2, one_group=True, **more):
-        terms = {"target_epsilon": 0.5, "quorum": 15, "classes": tuple(map(str, range(classes)))} | more
-        return study_of(seed=seed, sizes=(3, 5, 7), masking=Masking(colluding_share=0.05, one_group=one_group), **terms)
+        parameters = {"target_epsilon": 0.5, "quorum": 15, "classes": tuple(map(str, range(classes)))} | more
+        return study_of(
+            seed=seed, sizes=(3, 5, 7), masking=Masking(colluding_share=0.05, one_group=one_group), **parameters
+        )
 
     return make
 
 
 def check_same_as_population(study, collected):
-    terms = study.terms
-    mechanism = MaskedCounts.calibrated(num_classes=len(terms.classes), epsilon=0.5, one_group=terms.masking.one_group)
-    clusters = Clustering.from_payload(terms.clustering).assign(study.features)
+    parameters = study.terms
+    mechanism = MaskedCounts.calibrated(
+        num_classes=len(parameters.classes), epsilon=0.5, one_group=parameters.masking.one_group
+    )
+    clusters = Clustering.from_payload(parameters.clustering).assign(study.features)
     arrays = central_release.play(mechanism, study.labels, clusters, seed=study.seed)
     assert [list(one.counts) for one in collected.counted] == arrays.counts.tolist()
     assert [report.label for report in collected.reports] == arrays.labels.tolist()
@@ -51,7 +55,7 @@ def check_same_as_population(study, collected):
 
 
 def outcomes(played):
-    return {(fact.outcome, fact.reason) for fact in played.facts if isinstance(fact, Ended)}
+    return {(event.outcome, event.reason) for event in played.facts if isinstance(event, Ended)}
 
 
 @pytest.mark.parametrize("classes", [2, 3, 10])
@@ -100,7 +104,7 @@ def test_counts_that_labels_and_noise_cannot_explain_are_dropped(masked, monkeyp
 def test_peers_keep_their_own_limits(masked, refuses, accepts):
     refused = virtual.play(replace(masked(), policy=refuses))
     assert outcomes(refused) == {("refused", "policy")}
-    assert not any(isinstance(fact, Reported) for fact in refused.facts)
+    assert not any(isinstance(event, Reported) for event in refused.facts)
     assert outcomes(virtual.play(replace(masked(), policy=accepts))) == {("reported", None)}
 
 
@@ -111,8 +115,8 @@ def test_an_impossible_manifest_is_refused(masked, terms):
 
 def scenario_with(crashes, loss):
     drawn = sum_scenario.draw(0, "none")
-    terms = msgspec.structs.replace(drawn.study.terms, tolerated_loss=loss)
-    return replace(drawn, study=replace(drawn.study, terms=terms), faults=crashes)
+    parameters = msgspec.structs.replace(drawn.study.terms, tolerated_loss=loss)
+    return replace(drawn, study=replace(drawn.study, terms=parameters), faults=crashes)
 
 
 def crashed(*crashes, loss=0.0):
@@ -155,10 +159,10 @@ class Restarts(sum_scenario.SumScenarioRun):
         self.verdict()
         self.requests = {type(message): message for to, message in self.overheard if to == self.id}
 
-    def happened(self, party, fact):
-        super().happened(party, fact)
-        if party == self.id and not isinstance(fact, Ended):
-            self.store(fact)
+    def happened(self, party, event):
+        super().happened(party, event)
+        if party == self.id and not isinstance(event, Ended):
+            self.store(event)
 
     def replies(self, *requests, label=0):
         party = of_study(msgspec.structs.replace(self.cast.specs[0], label=label), self.cast.rings[0])
@@ -218,9 +222,9 @@ FLIPPED = Flipped(  # local epsilon ln 3 = 1.0986
     [(summed(1), summed(2, 0.2), 0.3), (FLIPPED, summed(1), 1.2), (summed(1), FLIPPED, 1.2)],
 )
 def test_a_second_release_needs_a_budget_for_both_also_after_a_restart(tmp_path, first, second, enough):
-    def release(fact, budget):
+    def release(event, budget):
         with closing(Store(tmp_path / "state", peer_id="p", another_roster=True, label_budget=budget)) as store:
-            store(fact)
+            store(event)
 
     release(first, None)
     release(first, None)
@@ -234,9 +238,9 @@ def test_a_second_release_needs_a_budget_for_both_also_after_a_restart(tmp_path,
 
 @pytest.mark.parametrize("label_id", ["label", "another"])
 def test_a_round_that_the_learner_repeats_is_refused_with_any_budget(label_id):
-    ledger, terms = Ledger([summed(1)], budget=100.0), {"epsilon": 0.1, "label_space": "s", "num_classes": 2}
-    assert "same round" in ledger.against_sum(label_id, round_id=b"\x01", **terms)
-    assert ledger.against_sum(label_id, round_id=b"\x02", **terms) is None
+    ledger, parameters = Ledger([summed(1)], budget=100.0), {"epsilon": 0.1, "label_space": "s", "num_classes": 2}
+    assert "same round" in ledger.against_sum(label_id, round_id=b"\x01", **parameters)
+    assert ledger.against_sum(label_id, round_id=b"\x02", **parameters) is None
 
 
 def test_a_deployed_peer_has_other_noise_for_each_label_round_and_roster():
