@@ -62,7 +62,7 @@ class Lives:
         away: Seconds until it is started again; None for never.
         moved: Whether it restarts with another address, and a clock that was set back.
         loses: Classes of events that a restart does not find. This switches the defence off.
-        fresh_randomness: Whether each start has new randomness, so that only stored events repeat a choice.
+        fresh_randomness: Whether a restart has new randomness, so that only stored events repeat a choice.
     """
 
     def __init__(self, study, *, kill=None, before=False, away=0.3, moved=False, loses=(), fresh_randomness=False):
@@ -103,7 +103,7 @@ class Lives:
             party = self.parties[name]
             if self.starts[name] > 1 and self.moved:
                 party = replace(party, host=f"elsewhere-{name}", sequence=3)
-            if self._fresh_randomness:
+            if self.starts[name] > 1 and self._fresh_randomness:
                 party = replace(party, coins=randomness.replay(1000 * self.starts[name] + self.study.seed, name))
             if not self._has_manifest(party):
                 self.starts[name] -= 1

@@ -184,6 +184,8 @@ class Round(VirtualNetwork):
         return peer.directory.find(address.peer_id).envelope
 
     def _send(self, process, send) -> None:
+        if send.to == self._cast.learner:
+            return  # no learner runs, and a failure would only make the peer repeat its record or report on every beat
         sender = process.address.peer_id
         self._free_at[sender] = max(self.now, self._free_at.get(sender, 0.0)) + self.schedule.queue
         self.at(self._free_at[sender], super()._send, process, send)

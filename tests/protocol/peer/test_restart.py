@@ -2,7 +2,7 @@
 reported twice.
 
 The rounds run on the virtual network. Each stored event of a round causes one crash just before it is on disk, and one
-just after it.
+just after it. Of the labels that a peer prepares for probes, only the first and the last do.
 """
 
 import collections
@@ -30,8 +30,10 @@ from p2p_labeldp.protocol.stored_events import (
     Heard,
     HeldBox,
     JoinedAs,
+    ReadyWith,
     ReportedAs,
     Rostered,
+    SealedFor,
 )
 
 REPORTED, CRASHED = (Outcome.REPORTED, None), (Outcome.ABSTAINED, Reason.CRASHED)
@@ -64,9 +66,13 @@ def deaths(study, undisturbed):
     def of_all(before, away):
         return list(play(before, away, object))
 
+    stored = undisturbed.stored
+    prepared = [[event for event in stored if isinstance(event, SealedFor) and event.peer == i] for i in range(PEERS)]
+    alike = {event for of_peer in prepared for event in of_peer[1:-1]}
+
     def play(before, away, kinds, **parameters):
-        for kill, event in enumerate(undisturbed.stored):
-            if isinstance(event, kinds):
+        for kill, event in enumerate(stored):
+            if isinstance(event, kinds) and event not in alike:
                 yield Lives(study, kill=kill, before=before, away=away, **parameters).play()
 
     def rounds(before, away, kinds=object, **parameters):
@@ -76,6 +82,8 @@ def deaths(study, undisturbed):
 
 
 DRAW = (AskedFor, HeldBox, Cleared, ReportedAs)  # the draw and all that rests on it
+FROM_EXCHANGE = (*DRAW, Flipped, SealedFor, AnsweredWith, ReadyWith, EndedIn)  # earlier crashes lose no draw or flip
+OF_PEERS = (JoinedAs, GatheredThese, CommittedTo, *FROM_EXCHANGE)
 ALL_WAYS = [(before, away) for before in (True, False) for away in (IN_TIME, SLOW, NEXT_PHASE)]
 
 
@@ -88,13 +96,13 @@ def test_after_a_crash_at_any_event_nothing_happens_twice_and_no_accepted_report
 
 @pytest.mark.parametrize("before", [True, False])
 def test_the_stored_events_are_enough_even_with_new_randomness_after_the_restart(deaths, before):
-    for lives in deaths(before, IN_TIME, fresh_randomness=True):
+    for lives in deaths(before, IN_TIME, OF_PEERS, fresh_randomness=True):
         assert lives.violations() == [], (lives.victim, lives.fatal)
 
 
 @pytest.mark.parametrize("before", [True, False])
 def test_the_randomness_alone_repeats_a_flip_and_a_selection_that_were_not_stored(deaths, before):
-    for lives in deaths(before, IN_TIME, loses=(*DRAW, Flipped)):
+    for lives in deaths(before, IN_TIME, FROM_EXCHANGE, loses=(*DRAW, Flipped)):
         assert lives.violations() == [], (lives.victim, lives.fatal)
 
 
