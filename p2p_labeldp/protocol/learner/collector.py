@@ -122,7 +122,7 @@ class Collector(StateMachine):
             "final pull": self._discovery.on_final_pull,
             "join": self._on_join_deadline,
             early_endings.TIMETABLE_ALARM: self._early.on_timetable,
-            "closing": lambda _now: self._go("closing deadline"),
+            "closing": self._on_closing_deadline,
             "end": self.close,
         }
         self._log = list(log)
@@ -311,6 +311,9 @@ class Collector(StateMachine):
         return RosterReply(roster.envelope, roster.proofs, records=self._discovery.records_for(sender, message.cluster))
 
     # -- accepting -------------------------------------------------------------------------------------------------
+
+    def _on_closing_deadline(self, now: float) -> None:
+        self._go("closing deadline")
 
     def _take_report(self, message: Report, sender: bytes, now: float) -> Message:
         if message.round_id != self.opened.round_id:

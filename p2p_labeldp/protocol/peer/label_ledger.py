@@ -71,7 +71,7 @@ class Ledger:
             return why
         if self._sums(label_id) and self._budget is None:
             return f"label spent: {label_id[:64]!r} was released in a masked sum"
-        if self._another_roster or all(r.round_id == round_id.hex() for r in self._flips(label_id)):
+        if self._another_roster or all(r.round_id == round_id.hex() for r in self._of(label_id)):
             return None
         return f"label spent: {label_id[:64]!r} was released in another round"
 
@@ -83,7 +83,7 @@ class Ledger:
         The budget needs the number of classes. Without ``num_classes``, only a first flip after a sum is checked.
         """
         place = (round_id.hex(), roster.hex())
-        for earlier in self._flips(label_id):
+        for earlier in self._of(label_id):
             if earlier.flip_probability != flip_probability:
                 return (
                     f"label spent: {label_id[:64]!r} was released at flip probability {earlier.flip_probability!r},"
@@ -91,7 +91,7 @@ class Ledger:
                 )
             if (earlier.round_id, earlier.roster) != place and not self._another_roster:
                 return f"label spent: {label_id[:64]!r} was released in another roster"
-        sums, flips = self._sums(label_id), self._flips(label_id)
+        sums, flips = self._sums(label_id), self._of(label_id)
         if sums and not flips:
             num_classes = sums[0].num_classes
         elif num_classes is None or self._budget is None:
@@ -113,7 +113,7 @@ class Ledger:
 
     def spent(self, label_id: str, *, num_classes: int, flip_probability: float | None = None) -> Spent:
         """Returns the guarantee of all releases of the label. ``flip_probability`` adds one that is not recorded."""
-        sums, flips = self._sums(label_id), [release.flip_probability for release in self._flips(label_id)]
+        sums, flips = self._sums(label_id), [release.flip_probability for release in self._of(label_id)]
         if flip_probability is not None:
             flips.append(flip_probability)
         flipped = [local_epsilon(flip, num_classes) for flip in flips[:1]]  # all rosters get the same flipped label
@@ -126,12 +126,12 @@ class Ledger:
     def holds(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in this roster."""
         place = (round_id.hex(), roster.hex())
-        return any((r.round_id, r.roster) == place for r in self._flips(label_id))
+        return any((r.round_id, r.roster) == place for r in self._of(label_id))
 
     def elsewhere(self, label_id: str, *, round_id: bytes, roster: bytes) -> bool:
         """Whether the label was released in any other roster."""
         place = (round_id.hex(), roster.hex())
-        return any((r.round_id, r.roster) != place for r in self._flips(label_id))
+        return any((r.round_id, r.roster) != place for r in self._of(label_id))
 
     def rounds(self, label_id: str) -> set[str]:
         """Returns the ids (hex) of the rounds in which the label was released."""
@@ -139,7 +139,7 @@ class Ledger:
 
     def flipped(self, label_id: str) -> int | None:
         """Returns the released value of the label, which is used again instead of a new flip; None if there is none."""
-        releases = self._flips(label_id)
+        releases = self._of(label_id)
         return releases[0].flipped_label if releases else None
 
     def enter(self, release: Flipped | Summed) -> bool:
@@ -191,7 +191,7 @@ class Ledger:
             return None
         return f"label spent: {label_id[:64]!r} was released in another label space"
 
-    def _flips(self, label_id: str) -> list[Flipped]:
+    def _of(self, label_id: str) -> list[Flipped]:
         return [release for release in self._releases.get(label_id, []) if isinstance(release, Flipped)]
 
     def _sums(self, label_id: str) -> list[Summed]:
