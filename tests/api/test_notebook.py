@@ -66,12 +66,15 @@ def test_accounting_and_planning_return_the_values_of_the_library():
     assert p2p_labeldp.plan(cluster_size=100, epsilon=1.0, num_classes=10).flip_probability > 0.5
 
 
+@pytest.mark.usefixtures("one_accuracy_run")
 def test_measuring_returns_guarantees_and_lower_bounds():
-    found = p2p_labeldp.measure(data="digits", sizes=(8, 16), flip_probability=0.1, trials=2000, steps=0)
+    few = {"data.peers": 160}
+    found = p2p_labeldp.measure(data="digits", sizes=(8, 16), flip_probability=0.1, trials=2000, steps=0, settings=few)
     assert [row.cluster_size for row in found.rows] == [8, 16]
     assert all(row.epsilon_lower <= row.epsilon < row.local_epsilon for row in found.rows)
 
 
+@pytest.mark.usefixtures("one_accuracy_run")
 def test_frames_have_a_row_for_each_value():
     pytest.importorskip("pandas")
     features, labels = rows()
@@ -82,8 +85,8 @@ def test_frames_have_a_row_for_each_value():
     said = p2p_labeldp.account(cluster_size=20, flip_probability=0.1)
     assert said.frame().set_index("view").loc["learner", "epsilon"] == said.epsilon
     assert p2p_labeldp.plan(cluster_size=20, epsilon=1.0).frame().shape == (1, 6)
-    measured = p2p_labeldp.measure(sizes=(8,), trials=100, steps=0).frame()
-    assert measured["cluster_size"].tolist() == [8]
+    measured = p2p_labeldp.measure(sizes=(200,), trials=100, flip_probability=0.1, steps=0).frame()
+    assert measured["cluster_size"].tolist() == [200]
 
 
 def test_without_pandas_a_frame_says_what_to_install(monkeypatch):

@@ -35,8 +35,9 @@ def test_a_label_left_in_the_table_of_a_configuration_gets_a_warning(tmp_path):
 
 @both
 @pytest.mark.parametrize("numbers", [np.arange(100), 1001 + np.delete(np.arange(103), [5, 50, 51])])
+@pytest.mark.filterwarnings("error")  # so nothing runs after the warning
 def test_a_running_number_gets_a_warning(function, numbers):
-    with pytest.warns(PrivacyWarning, match="'x1' seems to number the rows"):
+    with pytest.raises(PrivacyWarning, match="'x1' seems to number the rows"):
         function(X=np.column_stack([AGES, numbers]), y=LABELS)
 
 

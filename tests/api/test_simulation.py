@@ -44,7 +44,7 @@ def test_columns_of_a_frame_are_found_by_name():
 
 def test_a_round_has_an_account_to_which_others_can_be_added():
     features, positive = rows()
-    done = simulate(X=features, y=positive, clusters=8)
+    done = simulate(X=features, y=positive, clusters=3)
     assert done.accountant.epsilon() == pytest.approx(done.epsilon, rel=1e-4)
     done.accountant.dp_sgd(noise_multiplier=2.0, sampling_probability=0.01, steps=100)
     assert done.accountant.epsilon() > done.epsilon
@@ -104,6 +104,7 @@ def test_notes_speak_of_arguments_and_not_of_options():
     assert any("name them with classes=" in note for note in notes)
 
 
+@pytest.mark.usefixtures("one_accuracy_run")
 def test_own_arrays_are_measured_and_compared():
     features, positive = rows()
     measured = p2p_labeldp.measure(X=features, y=positive, sizes=[8], trials=100, flip_probability=0.1, steps=0)

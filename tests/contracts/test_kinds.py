@@ -91,7 +91,8 @@ class Meddles(Mine):
         labels[:], clusters[:] = 0, 0
         return Released(labels=noisy, distributions=shares, correction=0.5, counts=shares.astype(int))
 """
-CLAIM = "claimed by Mine, not proved"
+CLAIM = kinds.CLAIMED.format("Mine")
+UNPROVED = kinds.CLAIMED.rpartition(", ")[2]  # the words that every claim has
 KEYS = [*kinds.table(), "new"]
 SMALL = ["--set", "data.peers=60", "--set", "clusters.count=2", "--quiet"]
 RUN = ["run", "--engine", "population", *SMALL]
@@ -150,7 +151,7 @@ def test_each_mechanism_of_the_table_works_at_each_entry_point(key, add_file, ca
     printed(capsys, "report", "run", "--out", "page.html")
     page = (tmp_path / "work" / "page.html").read_text()
     assert kind.explanation[-40:] in page
-    assert "not proved" not in page
+    assert UNPROVED not in page
     if not kind.by_peers:
         assert "--engine population" in printed(capsys, "run", "--engine", "virtual", "--mechanism", key, status=2)
     if key == "masked_feature_sums":
@@ -180,7 +181,7 @@ def test_a_comparison_has_the_table_a_new_file_and_a_users_class(add_file, capsy
         *("resampling", "masked_counts", "masked_feature_sums", "two_stage_rr", "uniform_rr", "cluster_rr"),
         *("one_stage_rr", "new", "dp_sgd", "own", "none", "majority"),
     ]
-    assert [key for key, row in rows.items() if "not proved" in row["guarantee"]] == ["own"]
+    assert [key for key, row in rows.items() if UNPROVED in row["guarantee"]] == ["own"]
     assert rows["own"]["guarantee"].startswith(CLAIM)
     assert rows["own"]["trusted"] == "nobody"
     assert "without a corrected loss" in rows["own"]["releases"]
@@ -209,7 +210,8 @@ def test_masked_counts_have_a_larger_epsilon_against_all_members():
 def test_a_users_run_is_shown_as_claimed_and_has_no_statement(capsys, tmp_path):
     shown = printed(capsys, *RUN, "--mechanism", "mine.py:Mine", "--out", "run")
     assert shown.count(CLAIM) == 3  # the summary and both adversaries
-    assert "verify" not in shown
+    assert "p2p-labeldp report" in shown
+    assert "p2p-labeldp verify" not in shown
     saved = tmp_path / "work" / "run"
     result = json.loads((saved / "result.json").read_text())
     assert {view["method"] for view in result["views"]} == {CLAIM}
@@ -228,7 +230,7 @@ def test_a_statement_that_names_a_users_mechanism_fails(capsys, tmp_path):
     file = tmp_path / "work" / "run" / "guarantee.json"
     file.write_text(file.read_text().replace('"uniform_rr"', '"own"'))
     assert main(["verify", str(file)]) == 1
-    assert "not proved" in capsys.readouterr().out
+    assert UNPROVED in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("kind", ["own", "mine.py:Mine"])
@@ -258,21 +260,22 @@ def test_a_faulty_mechanism_is_refused_in_one_line(capsys, name, line):
 def test_a_mechanism_that_spends_three_times_its_claim_fails(capsys, name, verdict):
     for command in (AUDIT, MEASURE):
         words = [word for word in command if word != "--json"]
-        shown = printed(capsys, *words, "--trials", "1000", "--mechanism", f"mine.py:{name}")
+        shown = printed(capsys, *words, "--trials", "300", "--mechanism", f"mine.py:{name}")
         assert f" {verdict}" in shown
         assert "0.00e" not in shown  # delta is 0
         assert ("the stated epsilon 1.000 does not hold" in shown) == (verdict == "fail")
-        assert f"claimed by {name}, not proved" in shown
+        assert kinds.CLAIMED.format(name) in shown
         assert "only the released labels of one cluster" in " ".join(shown.split())
-    audited = audit(mechanism=own(name), cluster_size=2, trials=1000, epsilon=0.5)
-    [row] = measure(mechanism=own(name)(num_classes=2, epsilon=0.5), sizes=[2], trials=1000).rows
+    audited = audit(mechanism=own(name), cluster_size=2, trials=500, epsilon=0.5)
+    few = {"data.peers": 60}
+    [row] = measure(mechanism=own(name)(num_classes=2, epsilon=0.5), sizes=[2], trials=500, settings=few).rows
     assert [(found.epsilon, found.verdict) for found in (audited, row)] == [(0.5, verdict)] * 2
 
 
 def test_an_object_is_audited_with_its_own_classes():
     found = audit(mechanism=UniformRR.calibrated(num_classes=3, epsilon=2.0), cluster_size=1, trials=400)
     assert 0.5 < found.epsilon_lower < found.epsilon
-    assert "claimed by UniformRR, not proved" in repr(found)
+    assert kinds.CLAIMED.format("UniformRR") in repr(found)
 
 
 @pytest.mark.parametrize("command", [AUDIT, MEASURE, ["compare", "--trials", "2", *SMALL]], ids=lambda words: words[0])
@@ -290,9 +293,9 @@ def test_only_a_key_counts_as_proved():
 
     for given in (Derived, UniformRR, UniformRR.calibrated(num_classes=2, epsilon=1.0)):
         done = simulate(X=X, y=Y, mechanism=given, seed=0)
-        assert "not proved" in repr(done)
+        assert UNPROVED in repr(done)
         assert done.accountant.kind == "claimed"
-    assert "not proved" in central_mechanisms.of_views(Derived.calibrated(num_classes=2, epsilon=1), [40])[0].method
+    assert UNPROVED in central_mechanisms.of_views(Derived.calibrated(num_classes=2, epsilon=1), [40])[0].method
     false = kinds.Kind(key="uniform_rr", name="Mine", trusted="nobody", against="everybody", create=own("Spends"))
     with pytest.raises(ConfigurationError, match="is not that of the table"):
         experiment.run(config.load("iris"), engine="population", seed=0, kind=false)

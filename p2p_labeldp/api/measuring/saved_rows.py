@@ -17,7 +17,7 @@ from p2p_labeldp._version import __version__
 from p2p_labeldp.api.measuring.one_size import MeasureSettings
 from p2p_labeldp.api.measuring.row import Row, from_line, to_line
 from p2p_labeldp.config import config_hash
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 NAME = "measure.jsonl"
 
@@ -57,12 +57,9 @@ def opened(directory: Path) -> Iterator[SavedRows]:
     Raises:
         ConfigurationError: The directory cannot be written, another process uses it, or a saved line is invalid.
     """
-    try:
+    with refusing_path(directory, "written to", field="--out"):
         directory.mkdir(parents=True, exist_ok=True)
         file = (directory / NAME).open("a+b", buffering=0)
-    except (OSError, ValueError) as exc:
-        reason = exc.strerror if isinstance(exc, OSError) else exc
-        raise ConfigurationError(f"{str(directory)!r} can't be written to: {reason}", field="--out") from exc
     with file:
         try:
             durable_files.lock(file.fileno())

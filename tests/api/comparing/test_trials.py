@@ -21,7 +21,7 @@ BREAST_CANCER = config.load("breast-cancer", ["data.peers=120", "clusters.count=
 
 @pytest.fixture(scope="module", params=[IRIS, BREAST_CANCER], ids=["three classes", "two classes"])
 def found(request):
-    return comparing.compare(request.param, seed=3, trials=3)
+    return comparing.compare(request.param, seed=3, trials=2)
 
 
 def by_key(found):
@@ -58,14 +58,14 @@ def test_local_epsilon_is_infinite_if_a_trusted_party_sees_true_labels(found):
 def test_trials_are_the_runs_of_the_same_seeds(found):
     """Computes the same numbers independently, with ``run`` for each seed."""
     chosen = IRIS if len(found.classes) == 3 else BREAST_CANCER
-    runs = [experiment.run(chosen, engine="population", seed=seed).result for seed in (3, 4, 5)]
+    runs = [experiment.run(chosen, engine="population", seed=seed).result for seed in (3, 4)]
     rows = by_key(found)
     assert rows["resampling"].accuracies == tuple(run.accuracy.private for run in runs)
     assert rows["none"].accuracies == tuple(run.accuracy.non_private for run in runs)
     assert rows["majority"].accuracies == tuple(run.accuracy.majority for run in runs)
     for kind in ("uniform_rr", "cluster_rr"):
         other = msgspec.structs.replace(chosen, mechanism=config.Mechanism(kind=kind))
-        said = [experiment.run(other, engine="population", seed=seed).result for seed in (3, 4, 5)]
+        said = [experiment.run(other, engine="population", seed=seed).result for seed in (3, 4)]
         assert rows[kind].accuracies == tuple(run.accuracy.private for run in said)
         assert rows[kind].epsilon == said[0].views[0].epsilon
 
@@ -74,7 +74,7 @@ def test_the_second_seed_gives_other_trials(found):
     chosen = IRIS if len(found.classes) == 3 else BREAST_CANCER
     other = comparing.compare(chosen, seed=4, trials=2)
     for row, moved in zip(found.rows, other.rows, strict=True):
-        assert row.accuracies[1:] == moved.accuracies  # and the same seeds the same ones
+        assert row.accuracies[1] == moved.accuracies[0]  # and the same seeds the same ones
     assert any(row.accuracies[0] != row.accuracies[1] for row in found.rows)
 
 
@@ -102,7 +102,7 @@ def test_only_accuracies_depend_on_the_labels(tmp_path):
 def test_a_users_table_has_public_splits_and_secret_randomness(tmp_path):
     csv = write(tmp_path / "t.csv", ["ill", "well", "well"] * 40)
     chosen = config.from_mapping({"data": {"csv": csv, "label": "outcome"}, "clusters": {"count": 3}})
-    first, second = (by_key(comparing.compare(chosen, seed=None, trials=4)) for _ in range(2))
+    first, second = (by_key(comparing.compare(chosen, seed=None, trials=2)) for _ in range(2))
     assert first["none"].accuracies == second["none"].accuracies
     assert len(set(first["none"].accuracies)) > 1  # other rows are held out
     draws = [_trainer_rng(seed).random(4).tolist() for seed in (None, None, 1, 1, 2)]

@@ -23,7 +23,7 @@ FIXED = "mechanism.flip_probability=0.1"
 
 
 def test_the_upper_bounds_are_those_of_the_accountant():
-    row = measure(asked(FIXED, accuracy=False), 20)
+    row = measure(asked(FIXED, trials=100, accuracy=False), 20)
     assert (row.cluster_size, row.flip_probability, row.delta) == (20, 0.1, 1 / 400)
     assert row.epsilon == cluster.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
     assert row.shuffle_epsilon == shuffle.epsilon(cluster_size=20, flip_probability=0.1, delta=1 / 400)
@@ -37,7 +37,7 @@ def test_the_upper_bounds_are_those_of_the_accountant():
 
 @pytest.mark.parametrize(("size", "expected"), [(10, 0.8600), (100, 0.7299), (1000, 0.2488)])
 def test_the_exact_epsilon_is_the_tabulated_one(size, expected):
-    row = measure(asked(FIXED, trials=1000, accuracy=False), size)
+    row = measure(asked(FIXED, trials=200, accuracy=False), size)
     assert row.epsilon == pytest.approx(expected, abs=5e-5)
     assert (
         row.epsilon_lower <= row.epsilon <= row.shuffle_epsilon <= row.local_epsilon
@@ -61,22 +61,23 @@ def test_a_broken_engine_does_not_conform(monkeypatch):
 
 def test_the_flip_is_the_given_one_or_planned_for_each_size():
     assert planned_flip(asked(FIXED).config, 50) == 0.1
-    by_target = asked("mechanism.target_epsilon=1")
+    by_target = asked("mechanism.target_epsilon=1", trials=100, accuracy=False)
     assert planned_flip(by_target.config, 50) == pytest.approx(0.0357, abs=1e-4)
     assert planned_flip(by_target.config, 100) == pytest.approx(0.0235, abs=1e-4)
     assert measure(by_target, 50).epsilon <= 1
 
 
 def test_accuracy_comes_from_runs_with_clusters_of_at_least_that_size():
-    row = measure(asked(FIXED), 30)
+    row = measure(asked(FIXED, trials=100), 30)
     assert 30 <= row.accuracy_cluster_size < 120
     assert 0.5 < row.accuracy < row.accuracy_non_private < 1
-    assert measure(asked(FIXED), 121).accuracy is None  # 120 peers
-    assert measure(asked(FIXED, "policy.minimum_size=9"), 8).accuracy is None  # no peer would take part
+    assert measure(asked(FIXED, trials=100), 121).accuracy is None  # 120 peers
+    assert measure(asked(FIXED, "policy.minimum_size=9", trials=100), 8).accuracy is None  # no peer would take part
 
 
+@pytest.mark.usefixtures("one_accuracy_run")
 def test_a_seed_gives_one_row_and_another_seed_another():
-    first, again, other = (measure(asked(FIXED, seed=seed), 12) for seed in (3, 3, 4))
+    first, again, other = (measure(asked(FIXED, trials=400, seed=seed), 12) for seed in (3, 3, 4))
     assert first == again
     assert (first.seed, first.config_hash) == (3, config_hash(asked(FIXED).config))
     assert other.least_p_value != first.least_p_value

@@ -6,8 +6,10 @@ import pytest
 
 from p2p_labeldp import measure
 from p2p_labeldp.api import own_mechanism
+from p2p_labeldp.api.measuring import saved_rows
 from p2p_labeldp.cli import main
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.mechanisms import kinds
 
 SOURCE = '''
 import numpy as np
@@ -165,21 +167,23 @@ def test_rows_describe_the_mechanism_and_changed_code_is_measured_again(capsys, 
 
     def rows(name):
         assert main([*asked, "--mechanism", mine(name)]) == 0
-        out, err = capsys.readouterr()
-        return json.loads(out)["rows"], err
+        return json.loads(capsys.readouterr().out)["rows"]
 
-    right, _ = rows("Right")
+    right = rows("Right")
     assert [row["verdict"] for row in right] == ["pass"]
     assert all(0 < row["epsilon_lower"] <= row["epsilon"] for row in right)
     assert all(row["mechanism"].startswith(mine("Right")) for row in right)
     assert all(0.9 < row["accuracy"] < row["accuracy_non_private"] for row in right)
-    assert all(row["accuracy"] < 0.9 for row in rows("PureNoise")[0])  # models are trained on its labels
-    wrong, _ = rows("Shuffles")
+    assert all(row["accuracy"] < 0.9 for row in rows("PureNoise"))  # models are trained on its labels
+    wrong = rows("Shuffles")
     assert [row["verdict"] for row in wrong] == ["fail"]
     assert all(row["epsilon_lower"] > row["epsilon"] for row in wrong)  # its stated epsilon is too small
-    assert "16 measured already" in rows("Right")[1]
+    saved = tmp_path / "out" / saved_rows.NAME
+    assert rows("Right") == right
+    assert len(saved.read_bytes().splitlines()) == 3
     (tmp_path / "mine.py").write_text(SOURCE + "\n# changed\n")
-    assert "measured already" not in rows("Right")[1]
+    rows("Right")
+    assert len(saved.read_bytes().splitlines()) == 4
 
 
 @pytest.mark.parametrize(
@@ -206,9 +210,10 @@ def test_an_invalid_mechanism_is_refused_in_one_line(capsys, mine, reference, li
 
 
 @pytest.mark.parametrize(("name", "verdict"), [("Local", "pass"), ("Triples", "fail")])
+@pytest.mark.usefixtures("one_accuracy_run")
 def test_any_other_mechanism_is_measured_against_its_stated_guarantee(mine, name, verdict):
     [row] = measure(mechanism=mine(name), sizes=[16], trials=4000).rows
-    assert (row.verdict, row.flip_probability, row.claim) == (verdict, None, f"claimed by {name}, not proved")
+    assert (row.verdict, row.flip_probability, row.claim) == (verdict, None, kinds.CLAIMED.format(name))
 
 
 def test_only_a_mechanism_with_a_flip_probability_counts_as_resampling(mine):

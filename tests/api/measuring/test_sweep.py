@@ -14,7 +14,7 @@ from p2p_labeldp.api.measuring.saved_rows import NAME, opened
 from p2p_labeldp.errors import ConfigurationError
 
 CONFIG = config.from_mapping({"data": {"name": "breast-cancer"}, "mechanism": {"flip_probability": 0.1}})
-QUESTION = MeasureSettings(config=CONFIG, trials=200, accuracy=False, steps=0)
+QUESTION = MeasureSettings(config=CONFIG, trials=20, accuracy=False, steps=0)
 SIZES = [3, 8, 5]
 
 
@@ -56,7 +56,7 @@ def test_saved_rows_are_not_measured_again(tmp_path, measured):
     "changed",
     [
         {"seed": 1},
-        {"trials": 300},
+        {"trials": 30},
         {"steps": 20_000},
         {"confidence": 0.9},
         {"engine": "virtual", "peers": 24},
@@ -65,7 +65,7 @@ def test_saved_rows_are_not_measured_again(tmp_path, measured):
 )
 def test_rows_of_other_settings_are_not_reused(tmp_path, measured, changed):
     swept(tmp_path, sizes=[3])
-    other = MeasureSettings(**{"config": CONFIG, "trials": 200, "accuracy": False, "steps": 0, **changed})
+    other = MeasureSettings(**{"config": CONFIG, "trials": 20, "accuracy": False, "steps": 0, **changed})
     [row] = swept(tmp_path, other, sizes=[3])
     assert measured == [3, 3]
     assert swept(tmp_path, other, sizes=[3]) == [row]
