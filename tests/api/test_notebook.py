@@ -85,8 +85,8 @@ def test_frames_have_a_row_for_each_value():
     said = p2p_labeldp.account(cluster_size=20, flip_probability=0.1)
     assert said.frame().set_index("view").loc["learner", "epsilon"] == said.epsilon
     assert p2p_labeldp.plan(cluster_size=20, epsilon=1.0).frame().shape == (1, 6)
-    measured = p2p_labeldp.measure(sizes=(200,), trials=100, flip_probability=0.1, steps=0).frame()
-    assert measured["cluster_size"].tolist() == [200]
+    measured = p2p_labeldp.measure(sizes=(8,), trials=100, steps=0, settings={"data.peers": 40}).frame()
+    assert measured["cluster_size"].tolist() == [8]
 
 
 def test_without_pandas_a_frame_says_what_to_install(monkeypatch):
