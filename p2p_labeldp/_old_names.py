@@ -265,6 +265,7 @@ DEFINITIONS = {
     "auditing.hypothesis_tests": {"occupancy_law": ":occupancy_distribution"},
     "cli.account_reconstruction": {"MAX_WORK": "updates.attack_summary"},
     "cli.audit": {"MAX_CLUSTER_SIZE": "api.arguments:MAX_AUDITED_SIZE", "MAX_TRIALS": "api.arguments"},
+    "cli.measure": {"COLUMNS": "cli.output.measure_tables"},
     "cli.output.progress": {"Watcher": ":ProgressLine"},
     "config": {"Deadlines": ":PhaseSeconds", "MechanismKind": "results.central_mechanisms"},
     "config.sections": {"Deadlines": ":PhaseSeconds", "MechanismKind": "results.central_mechanisms"},

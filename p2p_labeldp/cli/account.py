@@ -8,24 +8,14 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from p2p_labeldp.cli import account_central, account_federated, account_reconstruction
-from p2p_labeldp.cli.output.answers import (
-    EVERYONE,
-    Json,
-    answer,
-    check_colluders,
-    check_flip,
-    check_size,
-    delta_of,
-    refusing,
-    state,
-)
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.cli.output import answers
+from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
+from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition, check_integer
 
 if TYPE_CHECKING:
     from p2p_labeldp.accounting.guarantee import Guarantee
 
-HELP = """Compute the guarantee of a mechanism.
-
+HELP = """\
 Example:
 
 \b
@@ -137,13 +127,10 @@ def resampling(
     }
     with refusing():
         record = _resampling_record(options, delta, colluders, epsilons or [])
-    if as_json:
-        answer(record, as_json=True)
-        return
-    from p2p_labeldp.reports.terminal import answers
+    from p2p_labeldp.reports.terminal import answers as tables
 
     mechanism = "permute" if exchange == "permute" else "resampling"
-    answer(record, *answers.accounted(record, mechanism=mechanism), as_json=False)
+    answers.answer(record, *tables.accounted(record, mechanism=mechanism), as_json=as_json)
 
 
 def _resampling_record(
@@ -152,15 +139,15 @@ def _resampling_record(
     from p2p_labeldp.accounting.ranges import check_epsilon
     from p2p_labeldp.accounting.views import views
 
-    size = check_size(options["cluster_size"])
+    size = answers.check_size(options["cluster_size"])
     points = [check_epsilon(epsilon) for epsilon in epsilons]
-    stated_delta = delta_of(size, delta)
-    check_flip(options["flip_probability"])
+    stated_delta = answers.delta_of(size, delta)
+    answers.check_flip(options["flip_probability"])
     _check_affordable(options)
     if colluders is None:
         colluders = _default_colluders(options)
     else:
-        check_colluders(colluders, size)
+        answers.check_colluders(colluders, size)
     guarantees = views(**options, delta=delta, colluders=(colluders,))
     learner, everyone = guarantees[0], guarantees[-2]
     worst_ones, direction = _worst(options, stated_delta, learner)
@@ -177,10 +164,8 @@ def _resampling_record(
 
 def _check_affordable(options: dict[str, Any]) -> None:
     """Refuses a cluster size or number of reports whose accounting would take too much time or memory."""
-    from p2p_labeldp.accounting.ranges import check_count
-
     size = options["cluster_size"]
-    check_count(options["rounds"], "rounds")
+    check_integer(options["rounds"], "rounds", least=1)
     multiclass = options["num_classes"] > 2
     if multiclass and size > MAX_SIZE_OF_CLASSES:
         raise ConfigurationError(
@@ -227,7 +212,6 @@ def _profile(options: dict[str, Any], epsilons: list[float]) -> list[tuple[float
         return []
     from p2p_labeldp.accounting import cluster as resampling
     from p2p_labeldp.accounting import multiclass, shuffle
-    from p2p_labeldp.errors import UnsupportedComposition
 
     if options["fresh"] and options["rounds"] > 1:
         raise UnsupportedComposition("no delta can be computed for an epsilon with --fresh; leave --epsilon out")

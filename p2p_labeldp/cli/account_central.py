@@ -8,7 +8,7 @@ from typing import Annotated, Any
 import typer
 
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, check_integer
 
 UNIFORM_RR_HELP = """UniformRR: K-ary randomized response for each label.
 
@@ -123,9 +123,7 @@ def cluster_rr(
     from p2p_labeldp.mechanisms.cluster_rr import NOISE_SHARE, ClusterRR
     from p2p_labeldp.mechanisms.discrete_laplace import scale_up
 
-    with refusing(
-        redraw_probability="--redraw", floor="--floor", noise_scale="--noise-scale", noise_share="--noise-share"
-    ):
+    with refusing("floor", "noise_scale", "noise_share", redraw_probability="--redraw"):
         if noise_scale is None and redraw is None:
             mechanism = ClusterRR.calibrated(
                 num_classes=classes,
@@ -155,15 +153,12 @@ def masked_counts(
     as_json: Json = False,
 ) -> None:
     from p2p_labeldp.accounting import masked_sums
-    from p2p_labeldp.accounting.ranges import check_count
     from p2p_labeldp.mechanisms.masked_counts import Group, MaskedCounts
 
-    with refusing(tolerated_loss="--loss", colluding_share="--colluding", noise_scale="--epsilon"):
-        group = Group(check_count(cluster_size, "cluster_size"), loss, colluding)
+    with refusing("honest", tolerated_loss="--loss", colluding_share="--colluding", noise_scale="--epsilon"):
+        group = Group(check_integer(cluster_size, "cluster_size", least=1), loss, colluding)
         mechanism = MaskedCounts.calibrated(num_classes=classes, epsilon=epsilon)
-        num_honest = group.honest if honest is None else check_count(honest, "honest")
-        if num_honest > group.size:
-            raise ConfigurationError(f"{num_honest} given; it must be from 1 to {group.size}", field="honest")
+        num_honest = group.honest if honest is None else check_integer(honest, "honest", least=1, most=group.size)
 
         def against(members: int) -> float:
             return masked_sums.epsilon(
@@ -197,19 +192,18 @@ def masked_feature_sums(
     colluding: Annotated[float, typer.Option(metavar="P", help="Share of members that may be malicious.")] = 0.05,
     as_json: Json = False,
 ) -> None:
-    from p2p_labeldp.accounting.ranges import check_count
     from p2p_labeldp.mechanisms.masked_counts import Group
     from p2p_labeldp.results import feature_sums
 
-    with refusing(tolerated_loss="--loss", colluding_share="--colluding", members="--members", features="--features"):
-        group = Group(check_count(members, "members"), loss, colluding)
+    with refusing("features", tolerated_loss="--loss", colluding_share="--colluding"):
+        group = Group(check_integer(members, "members", least=1), loss, colluding)
         mechanism = feature_sums.calibrated(group, num_classes=classes, epsilon=epsilon, delta=delta)
         record = {
             "epsilon": mechanism.epsilon,
             "delta": mechanism.delta,
             "epsilon_with_all": feature_sums.local_epsilon(mechanism),
             "share_variance": mechanism.share_variance,
-            "numbers": mechanism.numbers(check_count(features, "features")),
+            "numbers": mechanism.numbers(check_integer(features, "features", least=1)),
             "shares": group.honest,
             "minimum": group.minimum,
             "colluders": group.colluders,
@@ -240,15 +234,9 @@ def dp_sgd(
     ] = 0,
     as_json: Json = False,
 ) -> None:
-    from p2p_labeldp.accounting.ranges import check_count
-
-    with refusing(
-        examples="--examples", batch="--batch", epochs="--epochs", noise_multiplier="--noise",
-        noise_only_steps="--noise-only-steps",
-    ):  # fmt: skip
-        check_count(examples, "examples", least=2)
-        if check_count(batch, "batch") > examples:
-            raise ConfigurationError(f"{batch} given; it must be from 1 to {examples}", field="batch")
+    with refusing("examples", "batch", "epochs", "noise_only_steps", noise_multiplier="--noise"):
+        check_integer(examples, "examples", least=2)
+        check_integer(batch, "batch", least=1, most=examples)
         at = 1 / examples if delta is None else delta
         if iteration:
             if epochs != 1:

@@ -36,6 +36,7 @@ Examples:
     p2p-labeldp account federated --population 1000 --sampling 0.1 --rounds 200 --dimension 500 \\
         --epsilon-direction 50 --epsilon-magnitude 10 --epsilon 1.76 --delta 1e-9 --sigma 0.01 --json
 """
+_ADVERSARIES = {"central epsilon": "anyone who sees the models, but not the learner", "local epsilon": EVERYONE}
 
 
 def command(
@@ -61,17 +62,14 @@ def command(
     alpha: Annotated[float, typer.Option(metavar="A", help="Distance of a guess that counts as a breach.")] = 1.0,
     as_json: Json = False,
 ) -> None:
-    with refusing(
-        population="--population", sampling_rate="--sampling", sigma="--sigma", budget="--budget",
-        projection="--projection", magnitude="--magnitude", epsilon_direction="--epsilon-direction",
-        epsilon_magnitude="--epsilon-magnitude",
-    ):  # fmt: skip
+    levels = {"epsilon_direction": epsilon_direction, "epsilon_magnitude": epsilon_magnitude}
+    with refusing("population", "sigma", "budget", "projection", "magnitude", *levels, sampling_rate="--sampling"):
         if epsilon is None and sigma is None:
             raise ConfigurationError("missing; give this option or --sigma", field="epsilon")
         from p2p_labeldp.updates.accounting.epsilon import Rounds, safe_projection, shrunk_share
         from p2p_labeldp.updates.mechanisms.separated import Separated
 
-        for name, level in (("epsilon_direction", epsilon_direction), ("epsilon_magnitude", epsilon_magnitude)):
+        for name, level in levels.items():
             if not 1e-6 <= level <= 1e5:
                 raise ConfigurationError(f"{level} given; it must be from 1e-06 to 100000", field=name)
         mechanism = Separated.calibrated(
@@ -106,11 +104,7 @@ def command(
             f" --projection {safe:.6g} shrinks none",
             err=True,
         )
-    state(
-        record,
-        as_json,
-        {"central epsilon": "anyone who sees the models, but not the learner", "local epsilon": EVERYONE},
-    )
+    state(record, as_json, _ADVERSARIES)
 
 
 def _central(planned: Rounds, epsilon: float | None, delta: float, sigma: float | None) -> dict[str, Any]:

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 
 import typer
 
 from p2p_labeldp.cli.output.answers import Json, answer, refusing
 from p2p_labeldp.errors import ConfigurationError
-
-if TYPE_CHECKING:
-    from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound
 
 HELP = """Bound the success of reconstruction attacks.
 
@@ -65,7 +62,7 @@ def command(
 ) -> None:
     if (epsilon is None) == (success is None):
         raise ConfigurationError("give either --epsilon or --success")
-    sphere = {"--dimension": dimension, "--alpha": alpha}
+    sphere: dict[str, Any] = {"--dimension": dimension, "--alpha": alpha}
     dictionary = {"--size": size, "--members": members, "--wrong": wrong}
     if sum((_all_given(sphere), _all_given(dictionary), log_prior is not None)) != 1:
         raise ConfigurationError(
@@ -74,38 +71,25 @@ def command(
     if off_sphere and dimension is None:
         raise ConfigurationError("has no effect without --dimension and --alpha; give them too", field="--off-sphere")
     prior = {name.removeprefix("--"): value for name, value in (sphere | dictionary).items() if value is not None}
+
+    from p2p_labeldp.reports.terminal import answers
+    from p2p_labeldp.updates.accounting import reconstruction as bounds
+
     with refusing():
-        if log_prior is None:
-            log_prior = _log_prior(prior, off_sphere)
-        bound = _bound(log_prior, epsilon, success, participations)
+        if log_prior is None and "alpha" in prior:
+            log_prior = bounds.log_sphere_prior(**prior, on_sphere=not off_sphere)
+        elif log_prior is None:
+            log_prior = bounds.log_dictionary_prior(**prior)
+        if epsilon is None:
+            assert success is not None
+            epsilon = bounds.largest_epsilon(log_prior=log_prior, success=success, participations=participations)
+        bound = bounds.ReconstructionBound(log_prior=log_prior, epsilon=epsilon, participations=participations)
         record: dict[str, Any] = bound.summary()
         if attack is not None:
             from p2p_labeldp.updates.attack_summary import simulate_attack
 
             record["attack"] = simulate_attack(attack, prior, bound, trials, seed)
-    if as_json:
-        answer(record, as_json=True)
-        return
-    from p2p_labeldp.reports.terminal import answers
-
-    answer(record, *answers.reconstructed(record), as_json=False)
-
-
-def _log_prior(prior: dict[str, Any], off_sphere: bool) -> float:
-    from p2p_labeldp.updates.accounting.reconstruction import log_dictionary_prior, log_sphere_prior
-
-    if "alpha" in prior:
-        return log_sphere_prior(**prior, on_sphere=not off_sphere)
-    return log_dictionary_prior(**prior)
-
-
-def _bound(log_prior: float, epsilon: float | None, success: float | None, participations: int) -> ReconstructionBound:
-    from p2p_labeldp.updates.accounting.reconstruction import ReconstructionBound, largest_epsilon
-
-    if epsilon is None:
-        assert success is not None
-        epsilon = largest_epsilon(log_prior=log_prior, success=success, participations=participations)
-    return ReconstructionBound(log_prior=log_prior, epsilon=epsilon, participations=participations)
+    answer(record, *answers.reconstructed(record), as_json=as_json)
 
 
 def _all_given(options: dict[str, Any]) -> bool:

@@ -10,8 +10,7 @@ import typer
 from p2p_labeldp.cli.options.study import InvitationFile, KeyFile, keys_in
 from p2p_labeldp.errors import ConfigurationError
 
-HELP = """Admit a site to a study, by the code that it reads out.
-
+HELP = """\
 Call the site at a number that you already had. Never take a code from a mail or from a caller: anyone with the
 invitation can apply under any name. The learner and the site's `join` must be running. The signed site list is saved
 next to the key.

@@ -22,7 +22,7 @@ from importlib import import_module
 from typing import Annotated, Any
 
 import typer
-from typer.core import TyperGroup
+from typer.core import TyperCommand, TyperGroup
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.cli.options.dashboard import Watchable
@@ -43,30 +43,70 @@ HELP = (
     "\n\nExample:\n\n    p2p-labeldp run breast-cancer"
 )
 _GROUPS = {
-    "Simulate": ("run", "compare", "federate", "faults", "configs", "data"),
-    "Measure privacy": ("measure", "audit", "account", "plan"),
-    "Tables and results": ("look", "report", "predict", "verify", "view"),
-    "Deploy": ("deploy", "doctor", "learner", "peer", "shard", "keygen", "enrol", "manifest", "examples"),
-    "Study among sites": ("invite", "join", "admit", "relay"),
+    "Simulate": {
+        "run": "Run one round and train on its reports.",
+        "compare": "Compare mechanisms on your table or a data set.",
+        "federate": "Train a model in rounds of private updates.",
+        "faults": "Inject faults into simulated rounds and check the protocol.",
+        "configs": "List the bundled configurations.",
+        "data": "List, download and check image data sets.",
+    },
+    "Measure privacy": {
+        "measure": "Measure privacy and accuracy for several cluster sizes.",
+        "audit": "Measure epsilon of one cluster, and check the implementation.",
+        "account": "Compute the guarantee of a mechanism.",
+        "plan": "Find the smallest noise for a target epsilon.",
+    },
+    "Tables and results": {
+        "look": "Show how a table is read, its problems, and the next command.",
+        "report": "Write an HTML report of one or several runs.",
+        "predict": "Predict the label of new rows with the model of a saved run.",
+        "verify": "Check a run's signed guarantee, guarantee.json.",
+        "view": "Print the data of a run that an adversary saw.",
+    },
+    "Deploy": {
+        "deploy": "Write Docker Compose or Kubernetes files for one round.",
+        "doctor": "Show how many peers this machine can run.",
+        "learner": "Open one round and train on its reports.",
+        "peer": "Take part in one round.",
+        "shard": "Run several peers of one round in one process.",
+        "keygen": "Create a secret key in a new file.",
+        "enrol": "Sign the enrolment of a peer.",
+        "manifest": "Create, show or check the manifest of a round.",
+        "examples": "Write rows of a data set as example files for `peer`.",
+    },
+    "Study among sites": {
+        "invite": "Sign the invitation to a study among organisations.",
+        "join": "Take part in a study with the rows of a table.",
+        "admit": "Admit a site to a study, by the code that it reads out.",
+        "relay": "Pass encrypted messages between the sites of a study.",
+    },
 }
-"""Commands under each heading of ``--help``. Each is a module with ``HELP``, and ``command`` or an ``app``."""
+"""The commands under each heading of ``--help``, each with the first line of its help.
+
+A command is a module with the rest of its help in ``HELP``, and with a function ``command`` or an ``app``.
+"""
+_SUMMARIES = {name: summary for summaries in _GROUPS.values() for name, summary in summaries.items()}
 _RENAMED = {"simulate": "faults"}
 """Former name of a command: its name now. The former name works, and ``--help`` does not list it."""
-COMMANDS = (*(name for names in _GROUPS.values() for name in names), *_RENAMED)
+COMMANDS = (*_SUMMARIES, *_RENAMED)
 """Names of all commands."""
 
 
 class _Grouped(TyperGroup):
     """The program, whose help lists the commands under headings."""
 
+    def __init__(self, **settings: Any) -> None:
+        super().__init__(**settings)
+        for name in COMMANDS:  # commands that are not set up, so that typer suggests them for a misspelt name
+            self.commands.setdefault(name, TyperCommand(name))
+
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Lists each command with the first line of its help. A narrow terminal wraps the line, and cuts nothing."""
         width = max(map(len, COMMANDS))
-        for heading, names in _GROUPS.items():
+        for heading, summaries in _GROUPS.items():
             with formatter.section(heading):
-                formatter.write_dl(
-                    [(name.ljust(width), (self.commands[name].help or "").partition("\n")[0]) for name in names]
-                )
+                formatter.write_dl([(name.ljust(width), summary) for name, summary in summaries.items()])
 
 
 def _show_version(wanted: bool) -> None:
@@ -84,7 +124,7 @@ def _options(
 
 
 def _application(usable: Container[str]) -> typer.Typer:
-    """Builds the typer application. Sets up only the commands in ``usable``, because all would take 0.1 s."""
+    """Builds the typer application. Imports and sets up only the commands in ``usable``, because all take 0.1 s."""
     program = typer.Typer(
         name=NAME,
         help=HELP,
@@ -94,27 +134,28 @@ def _application(usable: Container[str]) -> typer.Typer:
         rich_markup_mode=None,  # plain help: it imports nothing and reads the same everywhere
         pretty_exceptions_enable=False,
     )
-    for name in COMMANDS:
-        module = import_module(f"p2p_labeldp.cli.{_RENAMED.get(name, name)}")
-        if name not in usable:
-            program.command(name, help=module.HELP)(lambda: None)
-        elif hasattr(module, "app"):
-            program.add_typer(module.app, name=name)
+    for name in (name for name in COMMANDS if name in usable):
+        current = _RENAMED.get(name, name)
+        module = import_module(f"p2p_labeldp.cli.{current}")
+        text = f"{_SUMMARIES[current]}\n\n{module.HELP}"
+        if hasattr(module, "app"):
+            program.add_typer(module.app, name=name, help=text)
         else:
             command_class = Watchable if name in ("run", "learner") else None
-            program.command(name, help=module.HELP, cls=command_class, hidden=name in _RENAMED)(module.command)
+            program.command(name, help=text, cls=command_class, hidden=name in _RENAMED)(module.command)
     return program
 
 
-app = _application(COMMANDS)
+def __getattr__(name: str) -> typer.Typer:
+    """Builds ``app``, the application with all commands, when a program asks for it."""
+    if name != "app":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    program = globals()[name] = _application(COMMANDS)
+    return program
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Runs one command and returns its exit status.
-
-    Args:
-        arguments: Command and options. Default: those of the process.
-    """
+    """Runs one command and returns its exit status. By default the arguments are those of the process."""
     if arguments is None:  # the process ends after this command, so skip the garbage collection at exit
         atexit.register(gc.freeze)
     _accept_any_text()

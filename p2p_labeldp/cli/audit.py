@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-import sys
 from dataclasses import asdict
 from typing import Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.options import measuring
 from p2p_labeldp.cli.options.data_source import Mechanism
 from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
-from p2p_labeldp.cli.options.measuring import Steps, progress_lines
-from p2p_labeldp.cli.output.answers import Json, answer, refusing
+from p2p_labeldp.cli.output.answers import Json, Quiet, answer, refusing
 from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
-HELP = """Measure epsilon of one cluster, and check the implementation.
-
+HELP = """\
 Shows the measured epsilon with a confidence interval, the exact value, and a lower bound from plain rounds. In half of
 these no member has label 1, in the other half one member has it. Delta is 1/s^2 unless given. The verdict is `fail` if
 the reports do not have the stated distribution, or if the measured epsilon is far above the exact one.
@@ -40,7 +38,6 @@ Examples:
     p2p-labeldp audit --cluster-size 16 --flip 0.1 --trials 16 --engine processes --peers 128
     p2p-labeldp audit --cluster-size 16 --epsilon 0.5 --mechanism mine.py:Mine
 """
-
 ENGINES = table.ENGINES
 
 
@@ -56,30 +53,24 @@ def command(
     ] = None,
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
     confidence: Annotated[float, typer.Option(metavar="C", help="Confidence of interval and bound.")] = 0.99,
-    seed: Annotated[int, typer.Option(metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")] = 0,
-    engine: Annotated[
-        str,
-        typer.Option(metavar="population|virtual|processes", help="How to run the rounds: as arrays, or with peers."),
-    ] = "population",
-    peers: Annotated[
-        int | None, typer.Option(metavar="N", help="Peers per round, not for population. Default: 256.")
-    ] = None,
+    seed: measuring.Seed = 0,
+    engine: measuring.Engine = "population",
+    peers: measuring.Peers = None,
     mechanism: Mechanism = None,
     as_json: Json = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    quiet: Quiet = False,
     epsilon: Annotated[float | None, typer.Option(metavar="E", help="Target of --mechanism. Default: 1.")] = None,
     honest: Annotated[int | None, typer.Option(metavar="R", help="Honest members in a sum of masked_counts.")] = None,
     overrides: Annotated[
         list[str] | None,
         typer.Option("--set", metavar="KEY=VALUE", help="network.clock, conditions.message_loss or conditions.delay."),
     ] = None,
-    steps: Steps = 300_000,
+    steps: measuring.Steps = 300_000,
     exit_status: Annotated[
         bool, typer.Option("--exit-status", help="Exit with status 1 if the verdict is fail.")
     ] = False,
 ) -> None:
-    if engine == "population" and peers is not None:
-        raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
+    measuring.check_peers(peers, engine)
     clock, conditions = _settings(overrides or [])
 
     from p2p_labeldp.api.arguments import check_audited_rounds
@@ -91,13 +82,10 @@ def command(
         check_audited_rounds(cluster_size, 2 if trials is None else trials)
 
     from p2p_labeldp.api.audits import audit
-    from p2p_labeldp.engines import peer_source
-
-    def playing(number: int, of: int) -> None:
-        print(f"round {number} of {of} begins", file=sys.stderr, flush=True)
+    from p2p_labeldp.reports.terminal import answers
 
     given: dict[str, Any] = {} if trials is None else {"trials": trials}
-    with refusing(mechanism="--mechanism", honest="--honest", steps="--steps"):
+    with refusing("mechanism", "honest", "steps"):
         found = audit(
             cluster_size=cluster_size,
             flip_probability=flip,
@@ -112,19 +100,14 @@ def command(
             clock=clock,
             conditions=conditions,
             steps=steps,
-            progress=progress_lines(quiet),
-            on_round=peer_source.unwatched if quiet else playing,
+            progress=measuring.progress_lines(quiet),
+            on_round=measuring.round_lines(quiet),
             **given,
         )
     record = {name: value for name, value in asdict(found).items() if name not in ("threshold", "failed")}
     if found.contract is None:
         del record["contract"]
-    if as_json:
-        answer(record, as_json=True)
-    else:
-        from p2p_labeldp.reports.terminal import answers
-
-        answer(record, *answers.audited(record, failed=list(found.failed), threshold=found.threshold), as_json=False)
+    answer(record, *answers.audited(record, failed=found.failed, threshold=found.threshold), as_json=as_json)
     if exit_status and found.verdict == "fail":
         raise typer.Exit(1)
 

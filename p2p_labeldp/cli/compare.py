@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Annotated
 
 import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.output import answers, table_notes
+from p2p_labeldp.cli.output import answers
 
-HELP = """Compare mechanisms on your table or a data set.
-
+HELP = """\
 All mechanisms of `run` are compared with DP-SGD and with no privacy, at the same epsilon. --mechanism FILE.py:NAME adds
 your own. Each one runs several times on the population engine, each time with new held-out rows and random choices. The
 confidence interval of the mean accuracy accounts for rows that trials share.
@@ -32,11 +30,10 @@ Examples:
 """
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
 class _Options(data_source.TableOptions):
     epsilon: Annotated[
         float | None, typer.Option(metavar="E", help="Epsilon of every mechanism. Default: as configured, or 1.")
-    ] = None
+    ]
 
 
 @grouped("table", _Options, after=data_source.AS_IN_RUN)
@@ -47,7 +44,7 @@ def command(
     overrides: data_source.Overrides = None,
     data_dir: data_source.DataDir = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the comparison as one JSON object.")] = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    quiet: answers.Quiet = False,
     mechanism: data_source.Mechanism = None,
     dask: answers.Dask = None,
     *,
@@ -56,7 +53,7 @@ def command(
     source = table.subject(configuration, seed=seed, overrides=overrides)
 
     from p2p_labeldp.api import comparing, own_mechanism
-    from p2p_labeldp.cli.output import progress
+    from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.reports.terminal import comparison_table
 
     def say(number: int) -> None:

@@ -9,8 +9,7 @@ import typer
 if TYPE_CHECKING:
     from p2p_labeldp.config import Config
 
-HELP = """List the bundled configurations.
-
+HELP = """\
 `run` and `federate` accept these names.
 
 Example:

@@ -14,8 +14,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.data.datasets.catalogue import ImageSet
     from p2p_labeldp.data.datasets.local_files import Found
 
-HELP = """List, download and check image data sets.
-
+HELP = """\
 The files are searched in --data-dir. Without it, they are searched in the directory that the environment variable
 P2P_LABELDP_DATA names, otherwise in the user's cache directory.
 

@@ -13,7 +13,7 @@ import typer
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.output import next_commands, table_notes
+from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
@@ -23,8 +23,7 @@ if TYPE_CHECKING:
 
 _SHARDS = 8  # without --peers; they fit the memory of a laptop
 
-HELP = """Write Docker Compose or Kubernetes files for one round.
-
+HELP = """\
 The files contain a new key and the example of every peer. So use this only for trials, or if one owner holds all
 examples. With several owners, each one runs `peer` with a key of its own.
 
@@ -185,6 +184,7 @@ def _plan(
     ``hosts`` checks the numbers of peers and shards against the platform's limits, and returns the shards' hosts.
     """
     from p2p_labeldp import experiment
+    from p2p_labeldp.cli.output import table_notes
     from p2p_labeldp.config import locate, text_files
     from p2p_labeldp.deployment import plan as planning
     from p2p_labeldp.deployment.shard import read_content

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Callable
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -15,8 +16,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.engines.processes.capacity import Capacity
     from p2p_labeldp.engines.processes.machine_limits import MachineLimits
 
-HELP = """Show how many peers this machine can run.
-
+HELP = """\
 Each peer counts as one process. Memory and processes are those that are free now on this machine, or in the container
 or control group (version 1 or 2) of this process. Cores set no limit: with more peers a round only takes longer.
 
@@ -42,11 +42,11 @@ def command(
     ] = None,
 ) -> int:
     if file is not None:
-        return _study(file, state, as_json=as_json)
+        from p2p_labeldp.cli import study_doctor
+
+        return 0 if study_doctor.passes(file, state, as_json=as_json) else NOT_ENOUGH
     if state is not None:
         raise ConfigurationError("given without an invitation; add the invitation file to the command", field="--state")
-
-    from dataclasses import asdict
 
     from p2p_labeldp.engines.processes import NOT_ON_WINDOWS, capacity, machine_limits
 
@@ -61,25 +61,6 @@ def command(
         why = NOT_ON_WINDOWS if "system" in fits.by else f"the limit on {fits.bound_by} allows {fits.peers:,}"
         typer.echo(f"p2p-labeldp: {peers:,} peers can't run here: {why}", err=True)
     return 0 if enough else NOT_ENOUGH
-
-
-def _study(file: str, state: str | None, *, as_json: bool) -> int:
-    import asyncio
-    from pathlib import Path
-
-    from p2p_labeldp.cli import study_doctor
-    from p2p_labeldp.cli.output.answers import printable
-    from p2p_labeldp.sites import invitation, site_state
-
-    invited = invitation.read(file)
-    listed = [] if state is None else study_doctor.admitted(site_state.site_list(Path(state), invited))
-    checks = asyncio.run(study_doctor.checks(invited)) + listed
-    if as_json:
-        typer.echo(json.dumps({"checks": [{"check": name, "ok": ok, "text": text} for name, ok, text in checks]}))
-    else:
-        for name, ok, text in checks:
-            typer.echo(printable(f"{name:<9} {'ok' if ok else 'FAILED':<7} {text}"))
-    return 0 if all(ok for _, ok, _ in checks) else NOT_ENOUGH
 
 
 def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:

@@ -12,8 +12,7 @@ from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.network.options import peer_id
 from p2p_labeldp.network.options import read_enrolment as read_enrolment
 
-HELP = """Sign the enrolment of a peer.
-
+HELP = """\
 The peer presents this file to join rounds that require enrolments. A round requires them if its manifest names the id
 of an enrolment key (policy.enrolment_key in the learner's configuration). The learner and every peer then check the
 enrolments of all members. `keygen` creates the enrolment key, like any other key.

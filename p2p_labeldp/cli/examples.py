@@ -8,10 +8,9 @@ from typing import Annotated
 
 import typer
 
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 
-HELP = """Write rows of a data set as example files for `peer`.
-
+HELP = """\
 The rows are training rows of the data set or of your table. Each file is the example of one peer. It contains a true
 label, so only its owner can read it. Existing files are not overwritten.
 
@@ -51,10 +50,8 @@ def command(
     data = {"name": name or DEFAULT} if csv is None else {"csv": csv, "label": label}
     with renaming_field({**data_source.OF_A_TABLE, "data.name": "NAME", "data.peers": "--count"}):
         split = experiment.split_of(config.from_mapping({"data": {**data, "peers": count}}), seed=None)
-    try:
+    with refusing_path(out, "written to", field="--out"):
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-    except OSError as exc:
-        raise ConfigurationError(f"{out!r} can't be written to: {exc.strerror}", field="--out") from exc
     for i, file in enumerate(files):
         label = split.label_space.classes[int(split.train_labels[i])]
         content = json.dumps({"features": split.train_features[i].tolist(), "label": label})

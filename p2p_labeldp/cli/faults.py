@@ -7,14 +7,13 @@ from typing import TYPE_CHECKING, Annotated, TypedDict
 import typer
 
 from p2p_labeldp.cli.output import answers
-from p2p_labeldp.errors import ConfigurationError, renaming_field
+from p2p_labeldp.errors import ConfigurationError, check_integer, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.engines.fault_simulation.scenario import ScenarioResult
     from p2p_labeldp.engines.fault_simulation.search import Failure, Summary
 
-HELP = """Inject faults into simulated rounds and check the protocol.
-
+HELP = """\
 Each scenario is a round of 5 to 15 peers and has one seed. The same seed always gives the same faults and the same
 trace hash. After each round the protocol's invariants are checked. If one is violated, the command looks for the few
 faults that suffice, prints the command that repeats them, and ends with exit status 1.
@@ -50,7 +49,7 @@ def command(
     only: Annotated[
         str | None, typer.Option(metavar="I,J", help="Inject only these faults of a single scenario; '' for none.")
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="Print one JSON object.")] = False,
+    as_json: answers.Json = False,
     mechanism: Annotated[
         str, typer.Option(metavar="resampling|masked_counts", help="What the peers run.")
     ] = "resampling",
@@ -59,9 +58,12 @@ def command(
     ] = False,
     dask: answers.Dask = None,
 ) -> int:
-    if not 1 <= scenarios <= MAX_SCENARIOS:
-        raise ConfigurationError(f"{scenarios} given; it must be from 1 to {MAX_SCENARIOS}", field="--scenarios")
-    from p2p_labeldp.engines.fault_simulation import presets
+    check_integer(scenarios, "--scenarios", least=1, most=MAX_SCENARIOS)
+
+    import msgspec
+
+    from p2p_labeldp.cli.output import progress
+    from p2p_labeldp.engines.fault_simulation import presets, search
     from p2p_labeldp.randomness import MAX_SEED
 
     if not 0 <= seed <= MAX_SEED + 1 - scenarios:
@@ -74,27 +76,21 @@ def command(
         )
     kind = Kind(mechanism=mechanism, early_endings=early_endings)
     if scenarios == 1:
-        return _one(seed, faults, kind, only, as_json)
-    return _many(seed, faults, kind, scenarios, as_json, dask)
-
-
-def _one(seed: int, faults: str, kind: Kind, only: str | None, as_json: bool) -> int:
-    import msgspec
-
-    from p2p_labeldp.engines.fault_simulation import search
-
-    scenario = search.draw(seed, faults, **kind)
-    if only is not None:
-        scenario = search.only(scenario, _indices(only))
-    verdict = search.play(scenario)
-    failure = search.failure(scenario, verdict) if verdict.broken else None
-    if as_json:
+        scenario = search.draw(seed, faults, **kind)
+        if only is not None:
+            scenario = search.only(scenario, _indices(only))
+        verdict = search.play(scenario)
+        failure = search.failure(scenario, verdict) if verdict.broken else None
         record = {**msgspec.to_builtins(verdict), "preset": faults, "shrunk": msgspec.to_builtins(failure)}
         del record["shifts"]
-        typer.echo(msgspec.json.encode(record).decode())
+        lines, broken = _lines(verdict, failure), bool(verdict.broken)
     else:
-        typer.echo("\n".join(_lines(verdict, failure)))
-    return BROKEN if verdict.broken else 0
+        with renaming_field({"dask": "--dask"}), progress.long_step(f"running {scenarios:,} scenarios"):
+            found = search.search(seed, faults, scenarios, dask=dask, **kind)
+        record = {**msgspec.to_builtins(found), "failed": found.failed}
+        lines, broken = _summary(found, **kind), found.failed
+    typer.echo(msgspec.json.encode(record).decode() if as_json else "\n".join(lines))
+    return BROKEN if broken else 0
 
 
 def _indices(text: str) -> list[int]:
@@ -117,21 +113,6 @@ def _lines(verdict: ScenarioResult, failure: Failure | None) -> list[str]:
     if failure is None:
         return [*lines, "every invariant holds"]
     return [*lines, f"sufficient  faults {', '.join(map(str, failure.kept)) or 'none'} of these"]
-
-
-def _many(seed: int, faults: str, kind: Kind, scenarios: int, as_json: bool, dask: str | None) -> int:
-    import msgspec
-
-    from p2p_labeldp.cli.output import progress
-    from p2p_labeldp.engines.fault_simulation import search
-
-    with renaming_field({"dask": "--dask"}), progress.long_step(f"running {scenarios:,} scenarios"):
-        found = search.search(seed, faults, scenarios, dask=dask, **kind)
-    if as_json:
-        typer.echo(msgspec.json.encode({**msgspec.to_builtins(found), "failed": found.failed}).decode())
-    else:
-        typer.echo("\n".join(_summary(found, **kind)))
-    return BROKEN if found.failed else 0
 
 
 def _summary(found: Summary, *, mechanism: str, early_endings: bool) -> list[str]:

@@ -5,21 +5,21 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from typing import IO, TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.cli.options import data_source
-from p2p_labeldp.cli.output import next_commands
+from p2p_labeldp.cli.options import data_source, measuring
+from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
+from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.errors import renaming_field
 
 if TYPE_CHECKING:
-    from p2p_labeldp.events import Averaged, Event
+    from p2p_labeldp.events import Event
     from p2p_labeldp.updates.result import FederatedResult
 
-HELP = """Train a model in rounds of private updates.
-
+HELP = """\
 Every peer holds one example and decides at random in each round whether it takes part. If so, it computes an update of
 the model, privatises the update's direction and norm, and sends it encrypted. The learner shrinks large updates, adds
 them up, divides by the expected number of updates, adds Gaussian noise and changes the model.
@@ -45,7 +45,6 @@ Examples:
 """
 
 DEFAULT = "updates"
-SECONDS_BETWEEN_LINES = 5.0
 STUDY = "seeded run: no privacy for these examples"
 _MASKED = ("federate", "masked-updates", "--engine", "population")
 
@@ -61,11 +60,11 @@ def command(
             help="How to run the rounds: one process per peer, in memory, or as arrays.",
         ),
     ] = "processes",
-    seed: Annotated[int, typer.Option(metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")] = 0,
+    seed: measuring.Seed = 0,
     overrides: data_source.Overrides = None,
     data_dir: data_source.DataDir = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    quiet: answers.Quiet = False,
 ) -> None:
     from p2p_labeldp import config
 
@@ -94,8 +93,7 @@ def command(
         typer.echo(f"{STUDY} (seed {seed} determines every update)", err=True)
         typer.echo(result.to_json(done))
     else:
-        for line in told(done, title=f"{configuration or DEFAULT} on the {engine} engine"):
-            typer.echo(line)
+        typer.echo("\n".join(told(done, title=f"{configuration or DEFAULT} on the {engine} engine")))
         if done.masks is None:
             typer.echo(next_commands.formatted({"hide the updates from the learner": _MASKED}))
     if missed := missed_deadlines(trained.facts):
@@ -105,34 +103,24 @@ def command(
 @contextmanager
 def watching(file: IO[str], *, rounds: int) -> Iterator[Callable[[Event], None]]:
     """Yields a callback that prints the last finished round: on a terminal in place, elsewhere every few seconds."""
+    from rich.console import Console
+    from rich.text import Text
+
     from p2p_labeldp.events import Averaged
 
-    if file.isatty():
-        from rich.console import Console
-        from rich.text import Text
+    status = Console(file=file, highlight=False).status("peers are starting") if file.isatty() else None
+    write = measuring.progress_lines(False, time.monotonic, file)
 
-        with Console(file=file, highlight=False).status("peers are starting") as status:
+    def on_event(event: Event) -> None:
+        if isinstance(event, Averaged):
+            line = f"round {event.round + 1} of {rounds}: {event.answers} peers answered"
+            if status is None:
+                write(line)
+            else:
+                status.update(Text(line))
 
-            def update(event: Event) -> None:
-                if isinstance(event, Averaged):
-                    status.update(Text(_round(event, rounds)))
-
-            yield update
-        return
-    last = time.monotonic()
-
-    def write(event: Event) -> None:
-        nonlocal last
-        if isinstance(event, Averaged) and time.monotonic() - last >= SECONDS_BETWEEN_LINES:
-            last = time.monotonic()
-            file.write(_round(event, rounds) + "\n")
-            file.flush()
-
-    yield write
-
-
-def _round(event: Averaged, rounds: int) -> str:
-    return f"round {event.round + 1} of {rounds}: {event.answers} peers answered"
+    with status or nullcontext():
+        yield on_event
 
 
 def told(done: FederatedResult, *, title: str) -> list[str]:

@@ -20,8 +20,7 @@ from p2p_labeldp.errors import ConfigurationError, PrivacyError, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.sites.invitation import Invitation
 
-HELP = """Take part in a study with the rows of a table.
-
+HELP = """\
 The command asks for the study code. Call the office for it, at a number that you already had. It then shows a site
 code; read that out when the office calls back. Leave the command running: it waits for the other sites, for days if
 necessary. After a restart, the same command continues. Labels leave only flipped and encrypted; the features that the

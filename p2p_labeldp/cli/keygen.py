@@ -11,8 +11,7 @@ import typer
 from p2p_labeldp.network.options import SECRET_BYTES as SECRET_BYTES
 from p2p_labeldp.network.options import keys_of as keys_of
 
-HELP = """Create a secret key in a new file.
-
+HELP = """\
 The secret comes from the operating system, and only the owner can read the file. The peer's keys, id and random choices
 derive from this secret. Anyone with the file can act as the peer. A lost file cannot be replaced: a new key gives a new
 id. On Windows the folder decides who can read the file, so keep it in your user profile.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import ExitStack, closing
-from dataclasses import asdict, dataclass
+from dataclasses import asdict
 from functools import partial
 from typing import Annotated
 
@@ -17,11 +17,10 @@ from p2p_labeldp.cli.options.dashboard import say as say_aloud
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.round_source import LearnerState, NewState, RoundOptions, Used, learner_store
 from p2p_labeldp.cli.options.serving import Serving, bind_of
-from p2p_labeldp.cli.output import next_commands
+from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.errors import ConfigurationError
 
-HELP = """Open one round and train on its reports.
-
+HELP = """\
 The labels come from the peers. The clusters are fitted to public features: those of a configuration's data set, or a
 TABLE without labels. A table needs --classes.
 
@@ -48,9 +47,8 @@ Examples:
 """
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
 class _Serving(Serving):
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False
+    quiet: answers.Quiet
 
 
 @grouped("table", RoundOptions, after={"context": round_source.ORDER})

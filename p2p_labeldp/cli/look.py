@@ -16,8 +16,7 @@ from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables import Look
 
-HELP = """Show how a table is read, its problems, and the next command.
-
+HELP = """\
 FILE is a table with a header line and one row for each person: CSV or text, Excel, LibreOffice, Parquet, Stata, SPSS or
 SAS. It can be packed as gz or zip. It is not changed, and nothing is run. --label names the column to protect.
 
@@ -33,6 +32,7 @@ Examples:
 """
 SCREEN_ONLY = " (on this screen only: it depends on single labels)"
 MOST = 40  # columns or remarks that are shown; --json has all
+_OF_FINDING = ("kind", "text", "column", "answer", "open", "reads_labels")  # its keys in --json
 
 
 @grouped(
@@ -82,14 +82,7 @@ def plain(file: str, found: Look, continued: str | None) -> dict[str, Any]:
         "rows": len(found.rows),
         "columns": [dataclasses.asdict(column) for column in found.columns],
         "findings": [
-            {
-                "kind": finding.kind,
-                "text": finding.text,
-                "column": finding.column,
-                "answer": list(finding.answer),
-                "open": finding.open,
-                "reads_labels": finding.reads_labels,
-            }
+            {key: getattr(finding, key) for key in _OF_FINDING} | {"answer": list(finding.answer)}
             for finding in found.findings
         ],
         "command": continued,

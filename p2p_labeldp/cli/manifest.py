@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp import errors
 from p2p_labeldp.cli.options import round_source
 from p2p_labeldp.cli.options.data_source import Overrides
 from p2p_labeldp.cli.options.groups import grouped
@@ -20,19 +21,18 @@ from p2p_labeldp.cli.options.study import keys_in
 from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.cli.peer import label_space_of
-from p2p_labeldp.errors import ConfigurationError, cause, refusing_path
+from p2p_labeldp.errors import ConfigurationError, cause, check_integer, refusing_path
 from p2p_labeldp.network.options import peer_id
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import Proposal
-    from p2p_labeldp.protocol.manifest import Manifest, OpenedManifest
+    from p2p_labeldp.protocol.manifest import OpenedManifest
     from p2p_labeldp.protocol.peer.policy import Policy
 
 ROUND_KEY_SUFFIX = ".round-key"
 ROUND_KEY_BYTES = 32
 
-HELP = """Create, show or check the manifest of a round.
-
+HELP = """\
 The manifest has the public parameters of a round, signed by its learner.
 
 Example:
@@ -131,12 +131,10 @@ def show(
     file: File,
     as_json: Annotated[bool, typer.Option("--json", help="Print it as one JSON object.")] = False,
 ) -> None:
-    from p2p_labeldp.errors import AuthenticationFailed, RemoteProtocolError
-
     try:
         described = _described(_open(file))
-    except AuthenticationFailed as exc:  # its text is meant for the sender and leaves the cause out
-        raise RemoteProtocolError(f"{file!r}: {exc.detail}") from exc
+    except errors.AuthenticationFailed as exc:  # its text is meant for the sender and leaves the cause out
+        raise errors.RemoteProtocolError(f"{file!r}: {exc.detail}") from exc
     if as_json:
         typer.echo(json.dumps(described))
         return
@@ -164,18 +162,16 @@ def check(
     *,
     limits: Limits,
 ) -> int:
-    from p2p_labeldp.errors import ProtocolError
     from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
 
     policy = limits.policy(enrolment_key)
     expected = peer_id(learner, field="--learner")
     policy = replace(policy, learner=expected, classes=None if classes is None else label_space_of(classes).classes)
     for members in size or []:
-        if not 2 <= members <= MAX_CLUSTER_SIZE:
-            raise ConfigurationError(f"{members} given; it must be from 2 to {MAX_CLUSTER_SIZE}", field="--size")
+        check_integer(members, "--size", least=2, most=MAX_CLUSTER_SIZE)
     try:
         opened = _open(file)
-    except ProtocolError as exc:
+    except errors.ProtocolError as exc:
         reasons = [f"policy: manifest: {cause(exc)}"]
     else:
         reasons = _reasons(opened, policy, size or [])
@@ -192,7 +188,8 @@ def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[s
     from p2p_labeldp.protocol.peer.policy import disagreement
 
     parameters = opened.manifest
-    reasons = _late(parameters)
+    elapsed, last = time.time() - parameters.opened, parameters.newcomers_until
+    reasons = [] if elapsed < last else [f"too late: created {elapsed:.0f} s ago; peers must join within {last:.0f} s"]
     objection = disagreement(opened, policy=policy, dimension=opened.clustering.dimension, study=False)
     if objection is not None:
         return [*reasons, objection]
@@ -223,13 +220,6 @@ def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int) -> str
         flip_probability=plan.flip_probability,
         num_classes=len(opened.label_space),
     )
-
-
-def _late(parameters: Manifest) -> list[str]:
-    elapsed, last = time.time() - parameters.opened, parameters.newcomers_until
-    if elapsed < last:
-        return []
-    return [f"too late: created {elapsed:.0f} s ago; peers must join within {last:.0f} s"]
 
 
 def _described(opened: OpenedManifest) -> dict[str, Any]:

@@ -23,8 +23,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.network.tls import Tls
 
-HELP = """Take part in one round.
-
+HELP = """\
 EXAMPLE is a JSON file: {"features": [17.99, 10.38, ...], "label": "malignant"}. The label leaves this process only
 encrypted for the learner. The learner sets the probability of a flip, or the amount of noise, and can set it to none.
 

@@ -9,8 +9,7 @@ import typer
 from p2p_labeldp.cli.output.answers import Json, answer, check_colluders, check_flip, check_size, delta_of, refusing
 from p2p_labeldp.errors import ConfigurationError
 
-HELP = """Find the smallest noise for a target epsilon.
-
+HELP = """\
 The result is the smallest flip probability for a cluster of --cluster-size, or with --flip the smallest cluster for
 that flip probability.
 
@@ -81,12 +80,9 @@ def command(
                 record = {"tolerated_loss": tolerated_loss, **record}
             if (tolerated_loss or 0) > _CHECKED_LOSS:
                 typer.echo(_UNPROVED, err=True)
-    if as_json:
-        answer(record, as_json=True)
-        return
     from p2p_labeldp.reports.terminal import answers
 
-    answer(record, *answers.planned(record, delta=at, colluders=colluders), as_json=False)
+    answer(record, *answers.planned(record, delta=at, colluders=colluders), as_json=as_json)
 
 
 def _flip(

@@ -18,8 +18,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.data.user_tables.rows import Rows
     from p2p_labeldp.results.saved_model import SavedModel
 
-HELP = """Predict the label of new rows with the model of a saved run.
-
+HELP = """\
 DIR is the directory that `run TABLE --label COLUMN --out DIR` wrote. FILE is a table of any kind that `run` reads. It
 needs the columns that the model uses, in any order, and no label. Its texts are read as those of the first table were.
 

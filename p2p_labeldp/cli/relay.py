@@ -9,8 +9,7 @@ import typer
 from p2p_labeldp.cli.options.serving import TlsCertificate, TlsKey
 from p2p_labeldp.cli.options.study import InvitationFile, KeyFile, keys_in, listener
 
-HELP = """Pass encrypted messages between the sites of a study.
-
+HELP = """\
 With a relay, sites need only outgoing connections. It serves only admitted sites, stores nothing, and runs until
 SIGTERM. It sees which sites exchange messages, and when. If relay and learner work together, only the local epsilon
 holds, so another organisation than the learner's has to run it.

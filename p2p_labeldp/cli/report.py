@@ -9,13 +9,12 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import refusing_path
 
 if TYPE_CHECKING:
     from p2p_labeldp.reports.plots import Band
 
-HELP = """Write an HTML report of one or several runs.
-
+HELP = """\
 DIR is a directory that `run --out` or `learner --out` wrote. The report shows what was run, what each adversary can
 learn about a label, how the round went, the accuracy of the model, and warnings.
 
@@ -39,7 +38,7 @@ def command(
     directories: Annotated[list[str], typer.Argument(metavar="DIR...", help="Directories of runs.")],
     out: Annotated[
         str | None,
-        typer.Option("--out", metavar="FILE", help=f"File for the report. Default: {NAME} in the first DIR."),
+        typer.Option(metavar="FILE", help=f"File for the report. Default: {NAME} in the first DIR."),
     ] = None,
     as_json: Annotated[
         bool, typer.Option("--json", help="Print the page's path and the warnings as one JSON object.")
@@ -81,13 +80,10 @@ def _measured(directory: Path, config_hash: str) -> Sequence[Band]:
 
 def _write(target: Path, text: str) -> None:
     """Writes the page completely or not at all."""
-    try:
+    with refusing_path(target, "written to", field="--out"):
         partial = target.with_name(f".{target.name}.partial")
         try:
             partial.write_text(text, encoding="utf-8", newline="\n")
             partial.replace(target)
         finally:
             partial.unlink(missing_ok=True)
-    except (OSError, ValueError) as exc:  # ValueError: the path has no file name or contains a null character
-        reason = exc.strerror if isinstance(exc, OSError) else exc
-        raise ConfigurationError(f"{str(target)!r} can't be written to: {reason}", field="--out") from exc

@@ -13,7 +13,7 @@ import typer
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say
 from p2p_labeldp.cli.options.groups import grouped
-from p2p_labeldp.cli.output import next_commands, table_notes
+from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 YOUNG_OBJECTS = 20_000  # between garbage collections
@@ -22,8 +22,7 @@ FEW_REPORTS = (
     " --set network.clock=simulated runs the same round at any load"
 )
 
-HELP = """Run one round and train on its reports.
-
+HELP = """\
 Every peer holds one example of the data set. By default each peer is a process. The other engines run the same round in
 memory or as arrays; the same seed gives the same reports. The processes share a simulated clock, so a busy computer
 costs time but no reports; --set network.clock=real uses real time. The exit status is 1 if peers missed deadlines and
@@ -81,7 +80,7 @@ def command(
     ] = None,
     dashboard: DashboardPlace = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
-    quiet: Annotated[bool, typer.Option("--quiet", help="Show no progress.")] = False,
+    quiet: answers.Quiet = False,
     mechanism: data_source.Mechanism = None,
     *,
     table: data_source.TableOptions,
@@ -98,7 +97,7 @@ def command(
     chosen, seed = source.config, source.seed
 
     from p2p_labeldp import experiment
-    from p2p_labeldp.cli.output import progress
+    from p2p_labeldp.cli.output import progress, table_notes
     from p2p_labeldp.engines.failed_rounds import none_reported
     from p2p_labeldp.reports.terminal import result_table
     from p2p_labeldp.results import result, run_directory

@@ -21,8 +21,7 @@ if TYPE_CHECKING:
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.protocol.peer.policy import Policy
 
-HELP = """Run several peers of one round in one process.
-
+HELP = """\
 FILE is a JSON file written by `deploy`. It has learner (ID@HOST:PORT), classes, host, limits (the options of `peer`)
 and peers, each with key, port, example and contacts. It contains secrets, so only its owner should be able to read it.
 Each peer has its own state file in --state. Without a limit on epsilon the learner chooses how much is revealed, and

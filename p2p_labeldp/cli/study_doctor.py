@@ -2,16 +2,33 @@
 
 from __future__ import annotations
 
+import asyncio
+import json
 import os
 import time
+from pathlib import Path
 
+from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.sites import codes
-from p2p_labeldp.sites.invitation import Invitation
+from p2p_labeldp.sites import codes, site_state
+from p2p_labeldp.sites.invitation import Invitation, read
 from p2p_labeldp.sites.lobby import wrong_clock
 from p2p_labeldp.sites.messages import Hello, Listed, Status
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
 from p2p_labeldp.sites.site_list import SiteList
+
+
+def passes(file: str, state: str | None, *, as_json: bool) -> bool:
+    """Runs and prints all checks for an invitation file, and returns whether they passed."""
+    invited = read(file)
+    listed = [] if state is None else admitted(site_state.site_list(Path(state), invited))
+    found = asyncio.run(checks(invited)) + listed
+    if as_json:
+        print(json.dumps({"checks": [{"check": name, "ok": ok, "text": text} for name, ok, text in found]}))
+    else:
+        for name, ok, text in found:
+            print(printable(f"{name:<9} {'ok' if ok else 'FAILED':<7} {text}"))
+    return all(ok for _, ok, _ in found)
 
 
 async def checks(invited: Invitation) -> list[tuple[str, bool, str]]:

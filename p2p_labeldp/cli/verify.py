@@ -11,8 +11,7 @@ import typer
 from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.network.options import peer_id
 
-HELP = """Check a run's signed guarantee, guarantee.json.
-
+HELP = """\
 The command computes every number again, checks the signature, and compares the guarantee with the files of the run:
 configuration, result, events, reports, receipts and model. It prints one line for each check, also for those that are
 not possible. The exit status is 1 if a check fails. A seeded run can pass every check, but it protects no label: --json

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import math
 import reprlib
 import typing
 from dataclasses import dataclass
@@ -20,11 +19,9 @@ class Rule(Protocol):
 
     def text(self) -> str:
         """Allowed values in words, to be followed by "is allowed"."""
-        ...
 
     def admits(self, value: Any) -> bool:
         """Returns whether ``value`` is allowed. Booleans, NaN and infinities do not count as numbers."""
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,8 +52,8 @@ class Real:
         return "a number " + " and ".join(f"{words} {bound:g}" for words, bound in named if bound is not None)
 
     def admits(self, value: Any) -> bool:
-        # An integer too large for a float would raise an error later.
-        if type(value) not in (int, float) or not abs(value) < 1e300 or not math.isfinite(value):
+        # NaN compares false. An integer too large for a float would raise an error later.
+        if type(value) not in (int, float) or not abs(value) < 1e300:
             return False
         return not (
             (self.at_least is not None and value < self.at_least)

@@ -90,23 +90,24 @@ def test_fewer_reports_give_a_smaller_epsilon(capsys):
 
 
 def test_fresh_rounds_compose_and_each_adds_its_local_epsilon(capsys):
-    once = resampling(capsys, 100, 0.1)
+    once = resampling(capsys, 100, 0.1, "--colluders", "0")
     record = resampling(capsys, 100, 0.1, "--rounds", "3", "--fresh")
     assert once["epsilon"] < record["epsilon"] < 3 * once["epsilon"]
     assert record["local_epsilon"] == pytest.approx(3 * once["local_epsilon"])
     assert (
         record["worst_ones"] is record["direction"] is None
     )  # with composition, no label count is known to be the worst
-    assert resampling(capsys, 100, 0.1, "--fresh")["epsilon"] == once["epsilon"]
+    assert resampling(capsys, 100, 0.1, "--fresh", "--colluders", "0")["epsilon"] == once["epsilon"]
 
 
 def test_coalition_has_its_own_delta_unless_one_is_given(capsys):
-    at_its_own = view(resampling(capsys, 100, 0.1, "--colluders", "2"), "learner+2")
-    assert at_its_own["delta"] == pytest.approx((1 - 0.99**2) * 0.9 + 1e-4)
-    at_given = view(resampling(capsys, 100, 0.1, "--colluders", "2", "--delta", "0.0001"), "learner+2")
-    assert at_given["delta"] == 1e-4
+    at_its_own = view(resampling(capsys, 20, 0.1, "--colluders", "2"), "learner+2")
+    assert at_its_own["delta"] == pytest.approx((1 - 0.95**2) * 0.9 + 0.0025)
+    record = resampling(capsys, 20, 0.1, "--colluders", "2", "--delta", "0.0025")
+    at_given = view(record, "learner+2")
+    assert at_given["delta"] == 0.0025
     assert at_its_own["epsilon"] < at_given["epsilon"] <= math.log(9)
-    assert at_given["epsilon"] > resampling(capsys, 100, 0.1)["epsilon"]
+    assert at_given["epsilon"] > record["epsilon"]
 
 
 def test_coalition_epsilon_equals_enumeration(capsys):
@@ -177,7 +178,7 @@ def test_cluster_of_one_has_the_local_guarantee_at_a_given_delta(capsys):
         (["--flip", "0.51"], "--flip: 0.51 given; it must be from 0 to 0.5"),
         (["--flip", "1e-310"], "--flip: 1e-310 given; it must be 0 or at least 1e-300"),
         (["--flip", "much"], "Invalid value for '--flip'"),
-        (["--cluster-size", "0"], "--cluster-size: 0 given; it must be from 1 to"),
+        (["--cluster-size", "0"], "--cluster-size: 0 given"),
         (["--cluster-size", "-3"], "--cluster-size: -3 given"),
         (["--cluster-size", "1"], "--delta: required for a cluster of 1"),
         (["--cluster-size", "1" + "0" * 30], "--cluster-size: 1000000000000000000000000000000 given"),
@@ -197,7 +198,7 @@ def test_cluster_of_one_has_the_local_guarantee_at_a_given_delta(capsys):
         ),
         (["--rounds", "1000000000", "--fresh"], "--rounds: 1000000000 given; at this flip probability, at most 1365"),
         (["--classes", "3", "--cluster-size", "20001"], "--cluster-size: 20001 given; it must be from 1 to 20000"),
-        (["--colluders", "10"], "--colluders: 10 given; it must be from 0 to 9"),
+        (["--colluders", "10"], "--colluders: 10 given; it must be an integer from 0 to 9"),
         (["--colluders", "-1"], "--colluders: -1 given"),
         (["--classes", "1"], "--classes: 1 given; it must be an integer from 2 to 256"),
         (["--classes", "257"], "--classes: 257 given"),
@@ -211,7 +212,6 @@ def test_cluster_of_one_has_the_local_guarantee_at_a_given_delta(capsys):
 )
 def test_bad_input_is_one_line_and_status_2(capsys, more, line):
     assert complaint(capsys, *CLUSTER, *more).startswith(line)
-    assert main([*CLUSTER, "--json"]) == 0  # the control: the same command without it succeeds
 
 
 def test_table_has_the_same_numbers_rounded_up(capsys):

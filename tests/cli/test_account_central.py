@@ -95,7 +95,7 @@ def test_tables_have_the_same_numbers(capsys):
             "--floor: 0 given; the floor must be above 0",
         ),
         ("dp-sgd --examples 1 --noise 1", "--examples: 1 given"),
-        ("dp-sgd --examples 10 --batch 11 --noise 1", "--batch: 11 given; it must be from 1 to 10"),
+        ("dp-sgd --examples 10 --batch 11 --noise 1", "--batch: 11 given; it must be an integer from 1 to 10"),
         ("dp-sgd --examples 10 --batch 0 --noise 1", "--batch: 0 given"),
         ("dp-sgd --examples 10 --noise nan", "--noise: nan given"),
         ("dp-sgd --examples 10 --noise 0.01", "--noise: 0.01 given; it must be at least 0.1"),

@@ -41,7 +41,7 @@ def nothing_starts(monkeypatch):
     ("arguments", "line"),
     [
         ([], "Missing command; see p2p-labeldp --help"),
-        (["rnu"], "No such command 'rnu'"),
+        (["rnu"], "No such command 'rnu'. Did you mean 'run'"),
         (["--nosuch"], "No such option: --nosuch"),
         (["run", "--nosuch"], "No such option: --nosuch"),
         (["run", "--sed", "3"], "No such option: --sed"),
@@ -173,8 +173,11 @@ def test_configs_lists_each_configuration_with_a_description(capsys):
 def test_help_and_error_messages_import_nothing_slow():
     code = """
 import sys
-from p2p_labeldp.cli import main
-for arguments in ([], ["--help"], ["run", "--help"], ["run", "nosuch"], ["run", "--set", "clusters.cuont=3"]):
+from p2p_labeldp.cli.app import COMMANDS, main
+main(["--help"])
+assert not {f"p2p_labeldp.cli.{name}" for name in COMMANDS} & set(sys.modules)
+mistakes = [[], ["run", "nosuch"], ["run", "--set", "clusters.cuont=3"]]
+for arguments in [*mistakes, *([name, "--help"] for name in COMMANDS)]:
     main(arguments)
 slow = {"numpy", "scipy", "sklearn", "networkx", "aiohttp", "cryptography", "nacl", "rich", "asyncio"}
 slow &= set(sys.modules)

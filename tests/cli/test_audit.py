@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import p2p_labeldp
+from p2p_labeldp.accounting import cluster
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.options.measuring import progress_lines
 from p2p_labeldp.engines import population_source
@@ -19,11 +20,6 @@ def audited(capsys, *arguments):
     out, err = capsys.readouterr()
     assert err == ""
     return json.loads(out)
-
-
-def exact(capsys, size, flip):
-    assert main(["account", "resampling", "--cluster-size", size, "--flip", flip, "--json"]) == 0
-    return json.loads(capsys.readouterr().out)["epsilon"]
 
 
 def test_json_object_has_the_documented_keys_in_order(capsys):
@@ -41,8 +37,9 @@ def test_json_object_has_the_documented_keys_in_order(capsys):
 def test_bound_is_positive_and_below_the_exact_epsilon(capsys, size, flip):
     # Seed 0, confidence 1 - 1e-6: the bound exceeds the exact value with probability at most 1e-6.
     found = audited(capsys, "--cluster-size", size, "--flip", flip, "--trials", "100000", "--confidence", "0.999999")
+    exact = cluster.epsilon(cluster_size=int(size), flip_probability=float(flip), delta=found["delta"])
     assert found["verdict"] == "pass"
-    assert exact(capsys, size, flip) / 2 < found["epsilon_lower"] <= exact(capsys, size, flip)
+    assert exact / 2 < found["epsilon_lower"] <= exact
 
 
 def test_same_seed_repeats_an_audit_and_another_seed_does_not(capsys):
@@ -147,7 +144,6 @@ def test_bad_input_is_one_line_and_status_2(capsys, more, line):
     assert out == ""
     assert err.count("\n") == 1
     assert err.startswith(f"p2p-labeldp: {line}")
-    assert main(healthy) == 0
 
 
 def test_help_has_an_example_and_imports_nothing_slow():

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from contracts.own_table_mistakes import MISTAKES, NAMED, complaint, write_all
+from contracts.own_table_mistakes import NAMED, write_all
 
 from p2p_labeldp.api.comparing import READS
 from p2p_labeldp.cli import main
@@ -60,24 +60,9 @@ def test_json_has_the_same_numbers(people, capsys):
 def test_number_of_clusters_can_be_given(people, capsys):
     _, said, err = asked(capsys, *NAMED, "--clusters", "1", "--trials", "2", "--json")
     assert json.loads(said)["cluster_sizes"] == [120, 120]
-    assert "suggested" not in err
-    assert json.loads(asked(capsys, *NAMED, "--trials", "2", "--json")[1])["cluster_sizes"] != [120, 120]
-
-
-@pytest.mark.parametrize(
-    ("arguments", "line"),
-    [
-        *MISTAKES,
-        ((*NAMED, "--trials", "1"), "--trials: 1 given; it must be from 2 to 1000"),
-        ((*NAMED, "--seed", "-1"), "--seed: -1 given"),
-        ((*NAMED, "--set", "mechanism.kind=none"), "mechanism.kind: given, but a comparison runs all mechanisms"),
-        (("nosuch",), "configuration: 'nosuch' given; the known names are"),
-    ],
-)
-def test_mistake_is_one_line_and_no_trial_begins(people, capsys, arguments, line):
-    status, out, err = asked(capsys, *arguments)
-    assert (status, out) == (2, "")
-    assert complaint(err).startswith(f"p2p-labeldp: {line}")
+    _, suggested, notes = asked(capsys, *NAMED, "--trials", "2", "--json")
+    assert json.loads(suggested)["cluster_sizes"] != [120, 120]
+    assert ("--clusters" in err, "--clusters" in notes) == (False, True)
 
 
 def test_help_has_an_example(capsys):

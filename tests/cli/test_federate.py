@@ -10,7 +10,7 @@ from p2p_labeldp.cli.federate import watching
 from p2p_labeldp.events import Averaged, Ended, Outcome
 
 SMALL = [f"--set={change}" for change in ("data.peers=20", "updates.rounds=4", "updates.sampling_rate=0.5")]
-STUDY = "seeded run: no privacy for these examples (seed 5 determines every update)"
+SEEDED = "seeded run: no privacy for these examples (seed 5 determines every update)"
 
 
 def call(capsys, *arguments, engine="population"):
@@ -25,7 +25,7 @@ def record(capsys, *arguments, engine="population"):
 def test_stdout_has_only_the_json_object_with_accuracy_and_three_guarantees(capsys):
     out, err = call(capsys, "--json", "--quiet")
     assert out.count("\n") == 1
-    assert err == STUDY + "\n"
+    assert err == SEEDED + "\n"
     said = json.loads(out, parse_constant=lambda name: pytest.fail(f"{name} is not JSON"))
     assert list(said) == [
         "engine", "peers", "model", "dimension", "rounds", "cohorts", "projection", "shrunk_share", "accuracy",
@@ -51,7 +51,7 @@ def test_processes_give_the_same_model_and_guarantees(capsys):
 def test_text_names_the_three_guarantees_and_the_seed(capsys):
     out, err = call(capsys)
     assert out.startswith("The model's accuracy is 0.")
-    assert out.splitlines()[1] == STUDY
+    assert out.splitlines()[1] == SEEDED
     for name in ("central ", "local ", "reconstruction "):
         assert f"\n{name}" in out
     assert "at most 3 reports of a peer at 6 (budget 18)" in out
@@ -101,10 +101,10 @@ def test_bad_input_is_one_line_and_nothing_is_started(capsys, arguments, complai
 
 
 def test_progress_is_printed_every_few_seconds(monkeypatch):
-    file, clock = io.StringIO(), iter((0.0, 1.0, 6.0, 6.0, 7.0, 20.0, 20.0))
+    file, clock = io.StringIO(), iter((0.0, 1.0, 6.0, 7.0, 20.0))
     monkeypatch.setattr("p2p_labeldp.cli.federate.time.monotonic", lambda: next(clock))
-    with watching(file, rounds=4) as on_fact:
+    with watching(file, rounds=4) as on_event:
         for number in range(4):
-            on_fact(Averaged(peer="learner", round=number, answers=9))
-            on_fact(Ended(peer=1, outcome=Outcome.REPORTED))
+            on_event(Averaged(peer="learner", round=number, answers=9))
+            on_event(Ended(peer=1, outcome=Outcome.REPORTED))
     assert file.getvalue() == "round 2 of 4: 9 peers answered\nround 4 of 4: 9 peers answered\n"

@@ -50,6 +50,7 @@ def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     assert after.count("\n") == 3
 
 
+@pytest.mark.usefixtures("without_figure_files")
 def test_stdout_has_only_the_json_object(capsys, tmp_path):
     out, err = told(capsys, tmp_path, "--json", "--quiet")
     assert err == ""

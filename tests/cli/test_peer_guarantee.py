@@ -78,8 +78,8 @@ def test_a_quiet_shard_warns_without_a_limit(run, limits, warnings):
     assert warns(run("shard", "--quiet", limits=limits)) == warnings
 
 
-def told(*states, label_budget=None, **terms):
-    played = Round(**terms)
+def told(*states, label_budget=None, **parameters):
+    played = Round(**parameters)
     assert played.play(*states, label_budget=label_budget) == "reported"
     return played.of_first(Guaranteed)
 

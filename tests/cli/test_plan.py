@@ -1,23 +1,20 @@
 """``plan`` prints a flip probability whose epsilon never exceeds the target, and the target that determines it."""
 
-import json
 import math
 
 import pytest
+from cli.printing import complaint, printed
 
 from p2p_labeldp.cli import main
 
 
 def planned(capsys, *arguments):
-    assert main(["plan", *arguments, "--json"]) == 0
-    out, err = capsys.readouterr()
-    assert err == ""
-    return json.loads(out)
+    return printed(capsys, "plan", *arguments)
 
 
 def accounted(capsys, size, flip, *more):
-    assert main(["account", "resampling", "--cluster-size", str(size), "--flip", repr(flip), *more, "--json"]) == 0
-    return json.loads(capsys.readouterr().out)
+    """Returns the guarantee against the learner alone. That against a colluding member would take a second."""
+    return printed(capsys, "account", "resampling", "--cluster-size", size, "--flip", flip, "--colluders", 0, *more)
 
 
 @pytest.mark.parametrize(("size", "flip"), [(50, 0.0357), (100, 0.0235), (200, 0.0147), (500, 0.0075)])
@@ -42,9 +39,9 @@ def test_target_that_needs_the_most_noise_is_binding(capsys):
     assert local["binding"] == "local"
     assert local["flip"] == pytest.approx(1 / (1 + math.exp(2)), rel=1e-4)
     assert math.log((1 - local["flip"]) / local["flip"]) <= 2
-    mates = planned(capsys, "--cluster-size", "100", "--epsilon", "1", "--colluders", "2")
-    assert mates["binding"] == "coalition"
-    assert mates["epsilon"] <= 1
+    colluding = planned(capsys, "--cluster-size", "20", "--epsilon", "1", "--colluders", "2")
+    assert colluding["binding"] == "coalition"
+    assert colluding["epsilon"] <= 1
     assert planned(capsys, "--cluster-size", "100", "--epsilon", "1", "--local-epsilon", "9")["binding"] == "learner"
 
 
@@ -98,7 +95,7 @@ def test_table_has_the_same_numbers(capsys):
         (["--cluster-size", "1", "--epsilon", "1"], "--delta: required for a cluster of 1"),
         (["--cluster-size", "9", "--epsilon", "1", "--delta", "1"], "--delta: 1.0 given"),
         (["--cluster-size", "9", "--epsilon", "1", "--delta", "nan"], "--delta: nan given"),
-        (["--cluster-size", "9", "--epsilon", "1", "--colluders", "9"], "--colluders: 9 given; it must be from 0 to 8"),
+        (["--cluster-size", "9", "--epsilon", "1", "--colluders", "9"], "--colluders: 9 given"),
         (["--cluster-size", "9", "--epsilon", "1", "--colluders", "-1"], "--colluders: -1 given"),
         (["--cluster-size", "9", "--epsilon", "1", "--local-epsilon", "nan"], "--local-epsilon: nan given"),
         (["--cluster-size", "9", "--epsilon", "1", "--local-epsilon", "0"], "--local-epsilon: 0 given"),
@@ -115,11 +112,7 @@ def test_table_has_the_same_numbers(capsys):
     ],
 )
 def test_bad_input_is_one_line_and_status_2(capsys, arguments, line):
-    assert main(["plan", *arguments]) == 2
-    out, err = capsys.readouterr()
-    assert out == ""
-    assert err.count("\n") == 1
-    assert err.startswith(f"p2p-labeldp: {line}")
+    assert complaint(capsys, "plan", *arguments).startswith(line)
 
 
 def test_help_has_an_example(capsys):

@@ -63,6 +63,7 @@ def test_several_runs_are_compared(kept, tmp_path, capsys):
     assert "There is no timeline" in text  # the run on arrays
 
 
+@pytest.mark.usefixtures("without_figure_files")
 def test_bounds_measured_for_the_same_configuration_are_shown(one, capsys):
     measure = ["measure", "breast-cancer", "--sizes", "8", "--trials", "2000", "--steps", "0", "--out", str(one)]
     assert main(measure) == 0

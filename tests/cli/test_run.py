@@ -2,25 +2,21 @@
 
 import gzip
 import json
-import os
 import re
 import shlex
-import subprocess
 import sys
-from pathlib import Path
 
 import numpy as np
 import pytest
 import tiny_images
 from altering import altered
 
-import p2p_labeldp
 from p2p_labeldp.cli import main
 from p2p_labeldp.cli.output import progress
 from p2p_labeldp.events import decode, transcript
 
 SMALL = ["--set", "data.peers=60", "--set", "clusters.count=4", "--set", "clusters.minimum_size=8"]
-STUDY = "seeded run: no privacy for these labels (anyone who knows seed 5 can compute every flip)"
+SEEDED = "seeded run: no privacy for these labels (anyone who knows seed 5 can compute every flip)"
 
 
 def told(capsys, *arguments, engine="population"):
@@ -37,7 +33,7 @@ def result(capsys, *arguments, engine="population"):
 def test_stdout_has_only_the_json_object(capsys, engine):
     out, err = told(capsys, "--json", "--quiet", engine=engine)
     assert out.count("\n") == 1
-    assert err == STUDY + "\n"
+    assert err == SEEDED + "\n"
     said = json.loads(out)
     assert set(said) == {
         "peers", "outcomes", "clusters", "views", "accuracy", "seconds", "messages", "bytes", "config_hash",
@@ -104,6 +100,7 @@ def test_each_row_names_the_adversary_that_its_mechanism_allows_for(capsys, sett
     assert (rows[-1][2] == "0") == ("feature_sums" not in setting)  # only Gaussian noise needs a delta
 
 
+@pytest.mark.usefixtures("without_figure_files")
 @pytest.mark.parametrize("saved", [(), ("--out=-it's a run",)])
 def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved):
     monkeypatch.chdir(tmp_path)
@@ -124,7 +121,7 @@ def test_the_next_commands_name_the_program_by_its_path_if_the_shell_would_not_f
 
 def test_progress_goes_to_stderr_unless_it_is_turned_off(capsys):
     out, err = told(capsys)
-    assert out.splitlines()[1] == STUDY
+    assert out.splitlines()[1] == SEEDED
     assert "60 peers in" in err
     assert told(capsys, "--quiet").err == ""
 
@@ -132,8 +129,8 @@ def test_progress_goes_to_stderr_unless_it_is_turned_off(capsys):
 def test_directory_has_the_whole_run(capsys, tmp_path):
     said = result(capsys, "--out", str(tmp_path / "run"), engine="virtual")
     assert json.loads((tmp_path / "run" / "result.json").read_text()) == said
-    facts = [decode(line) for line in (tmp_path / "run" / "facts.jsonl").read_bytes().splitlines()]
-    assert len(transcript(facts)) == 4 * 60
+    events = [decode(line) for line in (tmp_path / "run" / "facts.jsonl").read_bytes().splitlines()]
+    assert len(transcript(events)) == 4 * 60
     table = np.loadtxt(tmp_path / "run" / "noisy.csv", delimiter=",", skiprows=1)
     assert table.shape == (60, 32)
     assert set(table[:, -1]) == {0, 1}
@@ -152,19 +149,12 @@ def test_other_models_can_be_trained_on_saved_reports(capsys, tmp_path):
         assert model.fit(table[:, :-2], table[:, -1]).score(table[:, :-2], table[:, -1]) > said["accuracy"]["majority"]
 
 
-def test_name_and_path_work_in_another_directory(tmp_path):
+def test_name_and_path_work_in_another_directory(capsys, tmp_path, monkeypatch):
     (tmp_path / "mine.toml").write_text('[data]\nname = "digits"\npeers = 50\n[clusters]\ncount = 2\n')
-    root = str(Path(p2p_labeldp.__file__).parents[1])
-    for configuration, peers in (("breast-cancer", 455), ("./mine.toml", 50)):
-        ended = subprocess.run(
-            [sys.executable, "-m", "p2p_labeldp", "run", configuration, "--engine", "population", "--json", "--quiet"],
-            cwd=tmp_path,
-            env={**os.environ, "PYTHONPATH": root},
-            capture_output=True,
-            text=True,
-            check=True,
-        )
-        assert json.loads(ended.stdout)["peers"] == peers
+    monkeypatch.chdir(tmp_path)
+    for configuration, peers in (("iris", 120), ("./mine.toml", 50)):
+        assert main(["run", configuration, "--engine", "population", "--json", "--quiet"]) == 0
+        assert json.loads(capsys.readouterr().out)["peers"] == peers
 
 
 def test_central_mechanisms_run_from_the_command_line(capsys):

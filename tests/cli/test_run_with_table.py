@@ -51,14 +51,14 @@ def test_table_is_run_without_a_seed(capsys, tmp_path, classes, engine):
 @pytest.mark.processes
 def test_table_uses_peer_processes_by_default_and_the_learner_signs_the_guarantee(capsys, csv, tmp_path):
     kept = str(tmp_path / "kept")
-    said = result(capsys, "--csv", csv, "--label", "outcome", "--set", "data.peers=30", "--out", kept)
-    assert (said["seed"], said["peers"]) == (None, 30)
-    assert said["outcomes"] == {"reported": 30}
+    said = result(capsys, "--csv", csv, "--label", "outcome", "--set", "data.peers=20", "--out", kept)
+    assert (said["seed"], said["peers"]) == (None, 20)
+    assert said["outcomes"] == {"reported": 20}
     assert said["bytes"] > 0
     assert main(["verify", kept, "--json"]) == 0
     checks = {one["check"]: one for one in json.loads(capsys.readouterr().out)["checks"]}
     assert [name for name, one in checks.items() if one["status"] != "ok"] == ["coins"]
-    assert checks["receipts"]["text"].startswith("30, one for each accepted report")
+    assert checks["receipts"]["text"].startswith("20, one for each accepted report")
 
 
 def test_seeded_run_says_that_it_has_no_privacy(capsys, csv):
@@ -73,9 +73,9 @@ def test_seeded_run_says_that_it_has_no_privacy(capsys, csv):
     assert by_engine[0]["accuracy"] == by_engine[1]["accuracy"]
 
 
-def named(exchanged, facts):
+def named(exchanged, events):
     """Returns both parties of a message, with "learner" in place of the learner's id."""
-    learner = next(fact.id for fact in facts if isinstance(fact, Opened))
+    learner = next(event.id for event in events if isinstance(event, Opened))
     return exchanged.peer, "learner" if exchanged.to == learner else exchanged.to
 
 
@@ -88,11 +88,13 @@ def test_saved_run_has_neither_requests_nor_accuracy_of_true_labels(capsys, tmp_
     for seed, asks in ((None, 0), (5, 120)):
         directory = tmp_path / f"kept-{seed}"
         result(capsys, *arguments, "--out", str(directory), *(() if seed is None else ("--seed", "5")))
-        facts = [decode(line) for line in (directory / "facts.jsonl").read_bytes().splitlines()]
-        assert sum(isinstance(fact, Asked) for fact in facts) == asks
-        between_peers = [fact for fact in facts if isinstance(fact, Exchanged) and "learner" not in named(fact, facts)]
+        events = [decode(line) for line in (directory / "facts.jsonl").read_bytes().splitlines()]
+        assert sum(isinstance(event, Asked) for event in events) == asks
+        between_peers = [
+            event for event in events if isinstance(event, Exchanged) and "learner" not in named(event, events)
+        ]
         assert (len(between_peers) > 120) == (asks > 0)
-        assert len(facts) > 120
+        assert len(events) > 120
         seen = {party: main(["view", str(directory), "--as", party]) for party in ("learner", "mates:1", "observer")}
         assert seen == {"learner": 0, "mates:1": 0 if asks else 2, "observer": 0 if asks else 2}
         assert ("does not save who requested a label from whom" in capsys.readouterr().err) == (asks == 0)
@@ -142,10 +144,11 @@ def test_column_that_reveals_the_label_is_named_only_on_the_screen(capsys, tmp_p
     rows = [[*row[:-1], "AB"[row[-1] == "well"], row[-1]] for row in lines()]
     csv = write(tmp_path / "t.csv", rows, header="age,bmi,sex,code,outcome")
     arguments = ("--csv", csv, "--label", "outcome", "--engine", "population")
-    err = told(capsys, *arguments).err
-    assert f"{table_notes.LOCAL}: 'code=B' alone reveals the label of 100% of the rows" in err
-    assert not any("tells the label of" in note for note in result(capsys, *arguments)["notes"])
-    assert "tells the label" not in told(capsys, *arguments, "--leave-out", "code").err
+    err, local = told(capsys, *arguments).err, f"{table_notes.LOCAL}: "
+    (warning,) = [line.removeprefix(local) for line in err.splitlines() if line.startswith(f"{local}'code=B'")]
+    assert "100%" in warning
+    assert "code=B" not in json.dumps(result(capsys, *arguments))
+    assert "code=B" not in told(capsys, *arguments, "--leave-out", "code").err
 
 
 def test_flip_probability_is_suggested_only_for_resampling_with_a_target(capsys, csv):

@@ -80,8 +80,8 @@ def test_a_run_with_a_seed_or_without_noise_holds_but_is_not_private(tmp_path, v
 )
 def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verified, earlier, total):
     state = tmp_path / "state"
-    for terms in (*earlier, {}):
-        played = Round(**terms)
+    for parameters in (*earlier, {}):
+        played = Round(**parameters)
         assert played.play(state, another_roster=True, label_budget=10.0) == "reported"
     verdict = verified(played.save(tmp_path / "run"), "--receipt", state)
     local = json.loads((tmp_path / "run" / "result.json").read_text())["clusters"][0]["local_epsilon"]
@@ -90,7 +90,7 @@ def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verifi
     if total is None:
         assert f"epsilon 1 at 0.111 against this learner alone; local epsilon {local:.6g} at 0 against the" in text
     else:
-        summed = sum(terms.get("target_epsilon", 0.0) for terms in earlier)
+        summed = sum(parameters.get("target_epsilon", 0.0) for parameters in earlier)
         assert f"{total} of this label, in total: epsilon {local + summed:.6g} at 0 against their learners" in text
         assert "epsilon 1 " not in text
 

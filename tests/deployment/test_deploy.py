@@ -279,8 +279,8 @@ def test_the_learner_of_a_table_gets_the_same_whatever_the_labels_are(deployed, 
     arguments, files = learner_of(deployed(platform, *table))
     assert (arguments, files) == first
     Path("given.public.json").write_text(files[arguments[1]])
-    terms = public_round.read("given.public.json").prepared().deployed_terms
-    assert (terms.classes, terms.target_epsilon) == (("ill", "well"), 2.0)
+    parameters = public_round.read("given.public.json").prepared().deployed_terms
+    assert (parameters.classes, parameters.target_epsilon) == (("ill", "well"), 2.0)
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
+from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
@@ -15,8 +16,6 @@ from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from p2p_labeldp.reports.dashboard import Dashboard
 
 OPTION = "--dashboard"
@@ -40,7 +39,6 @@ class Watchable(TyperCommand):
     """Command whose ``--dashboard`` takes the next argument as its value only if that is an address."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Parses the arguments, accepting ``--dashboard`` both with and without an address."""
         return super().parse_args(ctx, spelt_out(args))
 
 
@@ -66,9 +64,6 @@ def dashboard_at(
         title: Title of the round.
         kind: Decides what may be shown: ``study`` (seeded run), ``private`` (no seed) or ``learner`` (deployed).
         say: Called with a line that contains the page's address.
-
-    Raises:
-        ConfigurationError: The value is not an address, or the address is in use or belongs to another computer.
     """
     if place is None:
         return nullcontext()
@@ -80,11 +75,7 @@ def dashboard_at(
 
 
 def check_watchable(place: str | None, engine: str) -> None:
-    """Refuses ``--dashboard`` for engines whose rounds end too quickly to be watched.
-
-    Raises:
-        ConfigurationError: The engine is not ``processes``.
-    """
+    """Refuses ``--dashboard`` for engines whose rounds end too quickly to be watched."""
     if place is not None and not table.named(engine).has_processes:
         raise ConfigurationError(
             f"given, but a round of the {engine} engine ends at once; use --engine processes", field=OPTION

@@ -1,7 +1,8 @@
 """Lets a command take a group of options as one object.
 
 A group is a dataclass whose fields are declared like the parameters of a command, each with a default. Typer, and
-programs that call the command's function, see one parameter for each option.
+programs that call the command's function, see one parameter for each option. A subclass can give an option another
+annotation, and so another help text.
 """
 
 from __future__ import annotations

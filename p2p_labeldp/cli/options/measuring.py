@@ -1,30 +1,47 @@
-"""The option and the progress lines that ``measure`` and ``audit`` share."""
+"""The options and the progress lines that ``measure`` and ``audit`` share."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import Annotated
+from typing import IO, Annotated
 
 import typer
 
+from p2p_labeldp.errors import ConfigurationError
+
+Engine = Annotated[
+    str, typer.Option(metavar="population|virtual|processes", help="How to run the rounds: as arrays, or with peers.")
+]
+Peers = Annotated[int | None, typer.Option(metavar="N", help="Peers per round, not for population. Default: 256.")]
+Seed = Annotated[int, typer.Option(metavar="N", help="Seed of all random choices, 0 to 2^64 - 1.")]
 Steps = Annotated[
-    int,
-    typer.Option(
-        "--steps", metavar="N", help="Length of umbrella sampling: 4 times as many halve the interval; 0: off."
-    ),
+    int, typer.Option(metavar="N", help="Length of umbrella sampling: 4 times as many halve the interval; 0: off.")
 ]
 SECONDS_BETWEEN_LINES = 5.0
 
 
-def progress_lines(quiet: bool, clock: Callable[[], float] = time.monotonic) -> Callable[[str], None]:
-    """Returns a callback that prints its text to stderr every few seconds, unless ``quiet`` is set."""
+def check_peers(peers: int | None, engine: str) -> None:
+    """Refuses ``--peers`` for the engine that has none."""
+    if peers is not None and engine == "population":
+        raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
+
+
+def round_lines(quiet: bool) -> Callable[[int, int], None]:
+    """Returns a callback that announces each round of peers on stderr, unless ``quiet`` is set."""
+    return lambda number, of: None if quiet else typer.echo(f"round {number} of {of} begins", err=True)
+
+
+def progress_lines(
+    quiet: bool, clock: Callable[[], float] = time.monotonic, file: IO[str] | None = None
+) -> Callable[[str], None]:
+    """Returns a callback that prints its text every few seconds, unless ``quiet`` is set. The default is stderr."""
     printed_at = clock()
 
     def progress(text: str) -> None:
         nonlocal printed_at
         if not quiet and (now := clock()) - printed_at >= SECONDS_BETWEEN_LINES:
             printed_at = now
-            typer.echo(text, err=True)
+            typer.echo(text, file, err=True)
 
     return progress

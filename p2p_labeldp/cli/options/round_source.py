@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
@@ -40,13 +40,12 @@ ORDER = "classes epsilon clusters leave_out keep read sheet separator decimal en
 """The ``RoundOptions`` that the commands have."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
 class RoundOptions(data_source.TableOptions):
     """Group of the options for a table that has features and no labels."""
 
     classes: Annotated[
         str | None, typer.Option(metavar="A,B", help="Classes of the peers' labels, in order. Needed with a table.")
-    ] = None
+    ]
 
 
 def chosen(

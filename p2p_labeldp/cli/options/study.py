@@ -9,6 +9,7 @@ import typer
 
 from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
     import ssl
@@ -25,7 +26,6 @@ KeyFile: TypeAlias = Annotated[str, typer.Option("--key", metavar="FILE", help="
 
 def keys_in(file: str, *, role: str = "", ids: Collection[bytes] = ()) -> Keys:
     """Reads the keys from a key file. If ``role`` is given, raises an error unless their peer id is in ``ids``."""
-    from p2p_labeldp.cli.keygen import keys_of
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.randomness import Secret
 

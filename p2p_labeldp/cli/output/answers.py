@@ -3,34 +3,45 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError, UnsupportedComposition, renaming_field
+from p2p_labeldp.errors import (
+    ClusterTooSmall,
+    ConfigurationError,
+    UnsupportedComposition,
+    check_integer,
+    renaming_field,
+)
 from p2p_labeldp.results import json_text
 
 if TYPE_CHECKING:
     from rich.console import RenderableType
 
 Json = Annotated[bool, typer.Option("--json", help="Print one JSON object.")]
+Quiet = Annotated[bool, typer.Option("--quiet", help="Show no progress.")]
 Dask = Annotated[
     str | None, typer.Option("--dask", metavar="ADDRESS", help="Work on the workers of this Dask scheduler.")
 ]
 
+
+def _options(parameters: Iterable[str]) -> dict[str, str]:
+    return {name: f"--{name.replace('_', '-')}" for name in parameters}
+
+
 _SAME_NAME = (
-    *("alpha", "attack", "calibration", "colluders", "confidence", "delta", "dask", "dimension", "engine", "epsilon"),
-    *("exchange", "jobs", "levels", "log_prior", "max_radius", "members", "participations", "peers", "radius"),
-    *("reports", "rounds", "seed", "size", "sizes", "success", "tolerated_loss", "trials", "wrong"),
+    *("alpha", "attack", "calibration", "cluster_size", "colluders", "confidence", "dask", "delta", "dimension"),
+    *("engine", "epsilon", "exchange", "jobs", "levels", "log_prior", "max_radius", "members", "participations"),
+    *("peers", "radius", "reports", "rounds", "seed", "size", "sizes", "success", "tolerated_loss", "trials", "wrong"),
 )
 OPTIONS = {
-    "cluster_size": "--cluster-size",
     "flip_probability": "--flip",
     "num_classes": "--classes",
     "target_epsilon": "--epsilon",
-    **{name: f"--{name.replace('_', '-')}" for name in _SAME_NAME},
+    **_options(_SAME_NAME),
 }
 """Option that sets each parameter, for error messages."""
 
@@ -42,17 +53,13 @@ EVERYONE = "the learner and all other peers, also malicious ones"
 
 
 @contextmanager
-def refusing(**renamed: str) -> Iterator[None]:
-    """Converts errors of the library into configuration errors that name the option.
+def refusing(*same_name: str, **renamed: str) -> Iterator[None]:
+    """Converts errors of the library, and a lack of memory, into configuration errors that name the option.
 
-    Args:
-        **renamed: Command-line option for each library parameter, where ``OPTIONS`` has none or a different one.
-
-    Raises:
-        ConfigurationError: A parameter is out of range, no accountant covers the case, or memory ran out.
+    The arguments add to ``OPTIONS``: parameters that have an option of the same name, and those that have another one.
     """
     try:
-        with renaming_field({**OPTIONS, **renamed}):
+        with renaming_field({**OPTIONS, **_options(same_name), **renamed}):
             yield
     except (ClusterTooSmall, UnsupportedComposition) as exc:
         raise ConfigurationError(str(exc)) from exc
@@ -61,11 +68,7 @@ def refusing(**renamed: str) -> Iterator[None]:
 
 
 def delta_of(size: int, delta: float | None) -> float:
-    """Returns the given delta, or 1/s^2 for a cluster of size s.
-
-    Raises:
-        ConfigurationError: The delta is out of range, or missing for a cluster of 1.
-    """
+    """Checks and returns the given delta. The default is 1/s^2 for a cluster of size s."""
     from p2p_labeldp.accounting.planning import roster_delta
     from p2p_labeldp.accounting.ranges import check_delta
 
@@ -78,9 +81,7 @@ def delta_of(size: int, delta: float | None) -> float:
 
 def check_size(size: int) -> int:
     """Checks and returns a cluster size: 1 to ``MAX_CLUSTER_SIZE``, so that accounting takes only seconds."""
-    if not 1 <= size <= MAX_CLUSTER_SIZE:
-        raise ConfigurationError(f"{size} given; it must be from 1 to {MAX_CLUSTER_SIZE}", field="cluster_size")
-    return size
+    return check_integer(size, "cluster_size", least=1, most=MAX_CLUSTER_SIZE)
 
 
 def check_flip(flip: float) -> float:
@@ -92,9 +93,7 @@ def check_flip(flip: float) -> float:
 
 def check_colluders(colluders: int, size: int) -> int:
     """Returns ``colluders`` if it is 0 to ``size`` - 1, so that a member remains to be protected. Otherwise raises."""
-    if not 0 <= colluders < size:
-        raise ConfigurationError(f"{colluders} given; it must be from 0 to {size - 1}", field="colluders")
-    return colluders
+    return check_integer(colluders, "colluders", least=0, most=size - 1)
 
 
 def printable(line: str) -> str:
@@ -124,9 +123,6 @@ def state(record: Mapping[str, Any], as_json: bool, against: Mapping[str, str] |
 
     ``against`` names the adversary of each line that is a guarantee, by the line's name.
     """
-    if as_json:
-        answer(record, as_json=True)
-        return
     from p2p_labeldp.reports.terminal import answers
 
-    answer(record, *answers.stated(record, against), as_json=False)
+    answer(record, *answers.stated(record, against), as_json=as_json)

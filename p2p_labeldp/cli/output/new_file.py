@@ -19,17 +19,7 @@ def warn_about_secrets(path: str) -> None:
 
 
 def write(file: str, content: bytes, *, mode: int, field: str) -> None:
-    """Writes a new file.
-
-    Args:
-        file: Path of the file.
-        content: Its content.
-        mode: Its permissions.
-        field: Option that gave the path, for error messages.
-
-    Raises:
-        ConfigurationError: The file exists or cannot be written.
-    """
+    """Writes a new file with the permissions ``mode``. Errors name the option ``field``, which gave the path."""
     try:
         descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
         with os.fdopen(descriptor, "wb") as opened:

@@ -22,13 +22,7 @@ def for_saved_run(directory: str, *, claimed: bool = False) -> str:
 
 
 def for_configuration(configuration: str, settings: Sequence[str], *, peers: int) -> str:
-    """Returns lines that say how to measure and deploy a configuration of resampling.
-
-    Args:
-        configuration: Its name or path.
-        settings: Changes to it, as ``--set`` takes them.
-        peers: Number of peers in its round.
-    """
+    """Returns lines that say how to measure and deploy resampling. ``settings`` are values for ``--set``."""
     chosen = [_argument(configuration), *(word for setting in settings for word in ("--set", setting))]
     commands = {"measure the privacy": ["measure", *chosen, "--sizes", "8,32,128", "--out", _unused("measured")]}
     if peers <= _MOST_PEERS:

@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import IO, TYPE_CHECKING
 
 from p2p_labeldp.engines import table
@@ -110,29 +111,21 @@ class Several:
         self._receivers = [receiver for receiver in told if receiver is not None]
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
-        """Notifies every receiver that the round begins."""
         for receiver in self._receivers:
             receiver.playing(peers=peers, clusters=clusters, engine=engine, pace=pace)
 
     def happened(self, fact: Event) -> None:
-        """Forwards an event to every receiver."""
         for receiver in self._receivers:
             receiver.happened(fact)
 
     def learning(self) -> None:
-        """Notifies every receiver that the round is over and training begins."""
         for receiver in self._receivers:
             receiver.learning()
 
 
 @contextmanager
 def long_step(text: str, *, say: bool = True) -> Iterator[None]:
-    """Prints a progress line if the enclosed block takes more than two seconds, and again every ten seconds.
-
-    Args:
-        text: Description of the step. The elapsed time is appended.
-        say: Whether anything is printed.
-    """
+    """Prints ``text`` and the elapsed time if the block takes more than two seconds, and again every ten seconds."""
     if not say:
         yield
         return
@@ -161,11 +154,7 @@ def watching(file: IO[str]) -> Iterator[ProgressLine]:
     line.
     """
     if not file.isatty():
-
-        def write(line: str) -> None:
-            file.write(line + "\n")
-            file.flush()
-
+        write = partial(print, file=file, flush=True)
         yield ProgressLine(say=write, update=lambda _: None, interval=SECONDS_BETWEEN_LINES)
         return
 

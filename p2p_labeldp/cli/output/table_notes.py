@@ -5,59 +5,47 @@ from __future__ import annotations
 import dataclasses
 import json
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING
 
 import typer
+from msgspec.structs import replace
 
+from p2p_labeldp import experiment
+from p2p_labeldp.cli.output import progress
+from p2p_labeldp.config import Config
+from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable, diagnostics
 from p2p_labeldp.errors import ConfigurationError
-
-if TYPE_CHECKING:
-    from p2p_labeldp.config import Config
-    from p2p_labeldp.data.user_tables import ColumnSummary, Finding, UnsettledTable
-    from p2p_labeldp.experiment import Run
-    from p2p_labeldp.experiment.suggested_clusters import Suggestion
+from p2p_labeldp.experiment.suggested_clusters import Suggestion, suggest
 
 LOCAL = "on this screen only (computed from the labels, so it is not private; it is not saved)"
 
 
 def chosen_clusters(config: Config, *, seed: int | None, fixed: bool, say: bool) -> tuple[Config, Suggestion]:
-    """Prints notes about the user's table, and chooses a number of clusters unless the user gave one (``fixed``).
+    """Prints notes about the user's table. Returns the configuration to use, and the suggested clustering.
 
-    Returns:
-        The configuration with the number of clusters to use, and the suggested clustering.
+    The configuration gets the suggested number of clusters, unless the user gave one (``fixed``).
     """
-    import msgspec
-
-    from p2p_labeldp import experiment
-    from p2p_labeldp.cli.output import progress
-    from p2p_labeldp.data import user_tables
-    from p2p_labeldp.experiment import suggested_clusters
-
     try:
         with progress.long_step("reading the table", say=say):
             table = experiment.own_table(config)
-    except user_tables.UnsettledTable as exc:
+    except UnsettledTable as exc:
         raise _unsettled(exc) from exc
     assert table is not None
     _print_notes(table.findings, local=say)
-    public_seed = experiment.PUBLIC_SEED if seed is None else seed
     split = experiment.split_of(config, seed=seed)
     if say:
-        for line in user_tables.diagnostics(table.features, table.names, table.labels):
+        for line in diagnostics(table.features, table.names, table.labels):
             typer.echo(f"{LOCAL}: {line}", err=True)
     with progress.long_step("finding clusters and planning their noise", say=say):
-        found = suggested_clusters.suggest(
+        found = suggest(
             split.train_features,
             num_classes=len(table.label_space),
             target_epsilon=config.mechanism.target_epsilon or 1.0,
             tolerated_loss=config.mechanism.tolerated_loss,
             minimum_size=config.clusters.minimum_size,
-            seed=public_seed,
+            seed=experiment.PUBLIC_SEED if seed is None else seed,
             kind=config.mechanism.kind,
         )
-    if fixed:
-        return config, found
-    return msgspec.structs.replace(config, clusters=msgspec.structs.replace(config.clusters, count=found.count)), found
+    return config if fixed else replace(config, clusters=replace(config.clusters, count=found.count)), found
 
 
 def _print_notes(findings: Iterable[Finding], *, local: bool) -> None:
@@ -113,7 +101,7 @@ def to_json(found: Suggestion, *, noise: bool, columns: Sequence[ColumnSummary] 
     return json.dumps({"clusters": found.count, "sizes": list(found.sizes), "flips": flips, "columns": read})
 
 
-def say_yardsticks(done: Run) -> None:
+def say_yardsticks(done: experiment.Run) -> None:
     """Prints the accuracy of a model trained on the true labels, and of always predicting the majority class."""
     if done.yardsticks is None:
         return

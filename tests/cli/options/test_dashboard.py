@@ -75,8 +75,8 @@ def test_requests_for_a_users_table_are_drawn_only_in_a_seeded_run(capsys, monke
 
     def stopped(*_, progress, **__):
         progress.playing(peers=2, clusters=1, engine="processes", pace=phases(peers=2, engine="processes"))
-        for fact in ASKS:
-            progress.happened(fact)
+        for event in ASKS:
+            progress.happened(event)
         raise ConfigurationError("seen enough")
 
     def close(self, close=Dashboard.close):

@@ -7,7 +7,6 @@ import sys
 from network.test_peers import play
 from own_clock import on_own_clock
 
-from p2p_labeldp import events as facts
 from p2p_labeldp.cli.output import logs
 from p2p_labeldp.cli.output.logs import JsonLines, fields_of
 from p2p_labeldp.events import Accepted, Answered, Asked, Ended, Flipped, Outcome, Reason
@@ -50,7 +49,7 @@ def test_log_has_no_label_no_selected_member_and_no_requests_from_others():
 
 
 def test_events_that_only_the_state_file_may_have_are_never_logged():
-    private = {kind.__name__ for kind in stored_events.KINDS} - {facts.Ready.__name__}  # this event is saved unchanged
+    private = {kind.__name__ for kind in stored_events.KINDS} - {"Ready"}  # this event is saved unchanged
     assert private.isdisjoint(logs.LOGGED)
     assert "Ready" in logs.LOGGED
 

@@ -1,0 +1,81 @@
+"""The tables that ``measure`` prints, and the notes below them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from msgspec.structs import asdict
+
+from p2p_labeldp.api.measuring import Row
+from p2p_labeldp.reports import measurements
+from p2p_labeldp.reports.rounding import digits_up, places_down, places_up
+from p2p_labeldp.reports.terminal.answers import aligned
+
+COLUMNS = {
+    "size": "cluster_size",
+    "flip": "flip_probability",
+    "delta": "delta",
+    "measured": "epsilon_measured",
+    "interval": "interval",
+    "exact": "epsilon",
+    "at least": "epsilon_lower",
+    "conforms": "verdict",
+    "accuracy": "accuracy",
+    "non-private": "accuracy_non_private",
+    "shuffle": "shuffle_epsilon",
+    "1 colluder": "mate_epsilon",
+    "at delta": "mate_delta",
+    "local": "local_epsilon",
+    "paper ~": "paper_epsilon",
+    "trials": "trials",
+    "stated": "epsilon",
+    "verdict": "verdict",
+}
+_PRIVACY = ("size", "flip", "delta", "measured", "interval", "exact", "at least", "conforms")
+_ACCURACY = ("accuracy", "non-private")
+_COMPARED = ("size", "shuffle", "1 colluder", "at delta", "local", "paper ~", "trials")
+_STATED = ("size", "delta", "stated", "at least", "verdict")
+
+
+def text(rows: Sequence[Row], *, resamples: bool) -> str:
+    """Returns the tables and notes. Only a mechanism that ``resamples`` has a measured and an exact epsilon."""
+    layouts = [_PRIVACY + _ACCURACY, _COMPARED] if resamples else [_STATED + _ACCURACY]
+    return "\n\n".join([*(_table(rows, columns) for columns in layouts), "\n".join(_notes(rows))])
+
+
+def _table(rows: Sequence[Row], columns: Sequence[str]) -> str:
+    """Returns the table with right-aligned columns. Upper bounds are rounded up, lower bounds down."""
+    heads = [f"{measurements.percent(rows[0].confidence)} {head}" if head == "interval" else head for head in columns]
+    lines = [heads, *([_cell(row, COLUMNS[head]) for head in columns] for row in rows)]
+    return "\n".join(aligned(lines, ">" * len(columns)))
+
+
+def _notes(rows: Sequence[Row]) -> Iterator[str]:
+    yield from (f"measured: {text}" for name, text in measurements.METHODS.items() if name in {r.method for r in rows})
+    yield "at least: lower bound from plain rounds; it assumes only that rounds are independent"
+    if rows[0].claim:
+        yield f"the mechanism's epsilon is {rows[0].claim}; a lower bound can only refute it"
+    if rows[0].flip_probability is not None:
+        yield "epsilon is that of one label against the learner; 'paper' is an order of magnitude"
+        yield "'1 colluder' is a member that follows the protocol; against a malicious member only 'local' holds"
+    for reason in dict.fromkeys(row.no_interval for row in rows if row.no_interval):
+        sizes = ", ".join(str(row.cluster_size) for row in rows if row.no_interval == reason)
+        yield f"size {sizes}: no interval: {reason}"
+    for row in rows:
+        if contradiction := measurements.contradiction(asdict(row)):
+            yield f"size {row.cluster_size}: {contradiction}"
+
+
+def _cell(row: Row, name: str) -> str:
+    value = measurements.interval(asdict(row)) if name == "interval" else getattr(row, name)
+    if value is None:
+        return "none"
+    if isinstance(value, str | int):
+        return str(value)
+    if name in ("delta", "mate_delta"):
+        return digits_up(value)
+    if name == "flip_probability":
+        return f"{value:.5g}"
+    if name == "epsilon_lower":
+        return places_down(value)
+    return f"{value:.3f}" if name.startswith(("accuracy", "epsilon_measured")) else places_up(value)
