@@ -1,3 +1,1 @@
 """Classes and examples, data sets, users' tables, clustering, and the initial peer graph."""
-
-from __future__ import annotations

@@ -59,24 +59,13 @@ class Clustering:
     cluster_of_centroid: Ids
 
     def __post_init__(self) -> None:
-        for name, kind in (
-            ("mean", np.float64),
-            ("scale", np.float64),
-            ("centroids", np.float64),
-            ("cluster_of_centroid", np.int64),
-        ):
-            array = np.array(getattr(self, name), dtype=kind)
+        for name in self.__slots__:
+            array = np.array(getattr(self, name), dtype=np.int64 if name == "cluster_of_centroid" else np.float64)
             array.setflags(write=False)
             object.__setattr__(self, name, array)
-        if (
-            self.mean.ndim != 1
-            or not len(self.mean)
-            or self.scale.shape != self.mean.shape
-            or self.centroids.ndim != 2
-            or not len(self.centroids)
-            or self.centroids.shape[1:] != self.mean.shape
-            or self.cluster_of_centroid.shape != self.centroids.shape[:1]
-        ):
+        d, k = self.mean.size, self.cluster_of_centroid.size
+        shapes = (self.mean.shape, self.scale.shape, self.centroids.shape, self.cluster_of_centroid.shape)
+        if not (d and k) or shapes != ((d,), (d,), (k, d), (k,)):
             raise ConfigurationError(
                 "mean and scale need shape (d,), centroids (k, d) and cluster_of_centroid (k,), with d, k >= 1",
                 field="clustering",
@@ -117,11 +106,7 @@ class Clustering:
 
     @classmethod
     def from_payload(cls, payload: Mapping[str, Any]) -> Clustering:
-        """Restores exactly the clustering that ``to_payload`` described.
-
-        Raises:
-            ConfigurationError: The payload does not describe a clustering.
-        """
+        """Restores exactly the clustering that ``to_payload`` described, or raises ``ConfigurationError``."""
         try:
             return cls(**payload)
         except (TypeError, ValueError, OverflowError) as exc:  # wrong keys, ragged lists, words for numbers
@@ -132,12 +117,7 @@ class Clustering:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Clustered:
-    """A clustering, and the cluster of each row that it was fitted to.
-
-    Args:
-        clustering: The clustering.
-        clusters: Cluster of each row, shape (n,).
-    """
+    """A clustering, and the cluster of each row that it was fitted to, shape (n,)."""
 
     clustering: Clustering
     clusters: Ids
@@ -149,32 +129,23 @@ def fit(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: int) ->
 
 
 def clustered(features: npt.ArrayLike, *, count: int, minimum_size: int, seed: int) -> Clustered:
-    """Standardises the features, runs KMeans, and merges clusters that are too small.
+    """Standardises public features of shape (n, d), runs KMeans for ``count`` clusters, and merges those too small.
 
     The smallest cluster below ``minimum_size`` joins the cluster with the nearest centroid; the lowest number breaks a
     tie. The centroid of the union is the mean weighted by size. This repeats until every cluster is large enough.
     Starting with the smallest adds few distant rows to a large cluster. The opposite order would merge clusters that
     are nearly large enough. Sizes are those that ``assign`` gives, not KMeans' own, so they are the ones the peers will
-    see.
-
-    Args:
-        features: Public features of all peers, shape (n, d).
-        count: Number of KMeans clusters.
-        minimum_size: Minimum size of a cluster.
-        seed: Seed of the run. The seed of k-means is derived from it (``Stream.DATA``, index 1).
+    see. The seed of k-means is derived from the run's ``seed`` (``Stream.DATA``, index 1).
 
     Raises:
         ConfigurationError: Fewer rows than clusters or than the minimum, or features that are not finite numbers.
     """
     rows = _rows(features, None)
-    if not 1 <= count <= len(rows):
-        raise ConfigurationError(
-            f"{count} given; it must be from 1 to {len(rows)}, the number of rows", field="clusters.count"
-        )
-    if not 1 <= minimum_size <= len(rows):
-        raise ConfigurationError(
-            f"{minimum_size} given; it must be from 1 to {len(rows)}, the number of rows", field="clusters.minimum_size"
-        )
+    for field, given in (("clusters.count", count), ("clusters.minimum_size", minimum_size)):
+        if not 1 <= given <= len(rows):
+            raise ConfigurationError(
+                f"{given} given; it must be from 1 to {len(rows)}, the number of rows", field=field
+            )
     mean, scale = _mean_and_scale(rows)
     standardised = standardise(rows, mean, scale)
     centroids = _centroids(standardised, count, randomness.generator_seed(seed, Stream.DATA, 1))
@@ -213,8 +184,7 @@ def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_
     """Returns a mask of the features that are not rescaled: 0/1 indicators of categories and missing values.
 
     Rescaling would put a category with 1 % of the rows ten units away from all other rows. K-means would then spend its
-    centroids on rare categories and ignore the measurements. The mask is all False if few rows (a share below
-    ``_MARKED``) have a 1 in any such feature, as with the mostly dark pixels of images.
+    centroids on rare categories and ignore the measurements. ``_MARKED`` says when 0/1 features count as indicators.
     """
     binary: npt.NDArray[np.bool_] = (low == 0) & (high == 1)
     marked = np.zeros(len(rows), dtype=np.bool_)
@@ -325,10 +295,7 @@ def _merge(centroids: Floats, sizes: npt.NDArray[np.intp], minimum_size: int) ->
     group = np.arange(len(centroids))  # of each centroid; a group is named by its lowest centroid
     centre, size = centroids.copy(), sizes.astype(np.int64)
     alive = np.ones(len(centroids), dtype=bool)
-    while True:
-        small = np.flatnonzero(alive & (size < minimum_size))
-        if not len(small) or alive.sum() == 1:
-            break
+    while alive.sum() > 1 and len(small := np.flatnonzero(alive & (size < minimum_size))):
         smallest = small[size[small].argmin()]
         others = np.flatnonzero(alive & (np.arange(len(alive)) != smallest))
         nearest = others[((centre[others] - centre[smallest]) ** 2).sum(axis=1).argmin()]

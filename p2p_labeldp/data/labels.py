@@ -12,13 +12,9 @@ MAX_CLASSES = 256  # a label is sent as one byte, so all sealed labels have the 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LabelSpace:
-    """The public list of classes. It should be fixed in advance: reading it from the labels reveals rare classes.
+    """The public list of 2 to 256 different classes. A label is an index into it.
 
-    Args:
-        classes: Names of the classes. A label is an index into this list.
-
-    Raises:
-        ConfigurationError: Fewer than 2 or more than 256 classes, or a name is given twice.
+    The list should be fixed in advance: reading it from the labels reveals rare classes.
     """
 
     classes: tuple[str, ...]

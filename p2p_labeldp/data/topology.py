@@ -35,23 +35,17 @@ def neighbours(kind: str, size: int, *, degree: int, seed: int, path: str | None
     - ``seeds``: like a usual deployment. A few peers, with evenly spaced numbers, are seeds (bootstrap nodes). Each
       peer knows only ``degree`` seeds, drawn uniformly. Members of a cluster meet at the seeds, so with many clusters a
       peer finds its own cluster with fewer requests than in the other graphs.
-    - ``file``: a list of edges, with two peer numbers per line. Blank lines and text after ``#`` are ignored.
+    - ``file``: edges from ``path``, with two peer numbers per line. Blank lines and text after ``#`` are ignored.
 
     Edges go in both directions, except that seeds do not know their peers at first. Only the random kinds use
     ``degree``. It is reduced to ``size - 1`` if necessary, so that the default also works for three peers. If no graph
     has exactly this degree, it is lowered by one, or raised from 1 to 2. This concerns an odd degree with an odd number
     of peers, and every odd degree in a small world.
 
-    Args:
-        kind: Type of graph, from the list above.
-        size: Number of peers, at least 2.
-        degree: Number of first contacts of a peer, at least 1.
-        seed: Seed of the run. The seed of the graph is derived from it (``Stream.TOPOLOGY``, index 0).
-        path: Edge list for ``file``, relative to the working directory.
+    The seed of the graph is derived from the run's ``seed`` (``Stream.TOPOLOGY``, index 0).
 
     Raises:
-        ConfigurationError: The kind is unknown, the size or degree is out of range, the graph is not connected, or the
-            file is not an edge list.
+        ConfigurationError: An argument is out of range, the graph is not connected, or the file is not an edge list.
     """
     if kind not in KINDS:
         raise ConfigurationError(f"{kind!r} given; it must be one of {', '.join(KINDS)}", field="topology.kind")
@@ -96,23 +90,16 @@ def _random(kind: str, size: int, degree: int, rng: random.Random) -> networkx.G
             f"{size - 1}",
             field="topology.degree",
         )
-    if kind == "small_world":
-        try:
-            return nx.connected_watts_strogatz_graph(size, degree, _REWIRED, tries=_ATTEMPTS, seed=rng)
-        except nx.NetworkXError as exc:
-            raise _disconnected(degree, size) from exc
     for _ in range(_ATTEMPTS):
-        if 2 * degree < size:
+        if kind == "small_world":
+            graph = nx.watts_strogatz_graph(size, degree, _REWIRED, seed=rng)
+        elif 2 * degree < size:
             graph = nx.random_regular_graph(degree, size, seed=rng)
         else:  # draw the complement instead: networkx rarely succeeds in drawing a dense graph directly
             graph = nx.complement(nx.random_regular_graph(size - 1 - degree, size, seed=rng))
         if nx.is_connected(graph):
             return graph
-    raise _disconnected(degree, size)
-
-
-def _disconnected(degree: int, size: int) -> ConfigurationError:
-    return ConfigurationError(
+    raise ConfigurationError(
         f"{degree} given for {size} peers, but none of {_ATTEMPTS} random graphs was connected; use 3 to {size - 1}",
         field="topology.degree",
     )

@@ -4,7 +4,7 @@ An office signs an invitation and admits sites. Sites wait in the learner's lobb
 them reach each other, the learner opens a round of the usual peers, one for each row. The sites then vote whether to
 send their reports or to repeat the round.
 
-    signed data, no I/O    study, invitation, codes, site_list, roll_call, opening, votes, letters, messages
+    signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, votes, letters, messages
     network                services (learner and relays), routes (other sites), relay
     office                 office
     site                   table, site_state, used_directories, site_lobby, site_round, site, endings

@@ -24,7 +24,8 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.errors import ConfigurationError, ProtocolError
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability, local_epsilon
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
-from p2p_labeldp.sites.study import MAX_CLUSTERS, Part, Study
+from p2p_labeldp.sites.limits import MAX_CLUSTERS
+from p2p_labeldp.sites.study import Part, Study
 
 KIND = "invitation"
 PROTOCOL = 2  # version 0.1.0 refuses it; its sites would show the order of their rows
@@ -105,11 +106,7 @@ def read(file: str | Path) -> Invitation:
 
 
 def opened(text: str) -> Invitation:
-    """Verifies and parses an invitation.
-
-    Raises:
-        ConfigurationError: It was changed, or describes an impossible study.
-    """
+    """Verifies and parses an invitation. Raises ``ConfigurationError`` if it was changed or its study is impossible."""
     body, _, signature = text.rstrip().rpartition(_SIGNATURE)
     try:
         envelope = bytes.fromhex(signature.removesuffix('"')) + body.encode()

@@ -20,23 +20,7 @@ from p2p_labeldp.sites.endings import Changes, Say
 from p2p_labeldp.sites.invitation import Invitation
 from p2p_labeldp.sites.learner_round import LearnerRound
 from p2p_labeldp.sites.lobby import Lobby, absent_after, moment
-from p2p_labeldp.sites.messages import (
-    MAX_FOUND,
-    Apply,
-    Carry,
-    Cast,
-    Data,
-    Decision,
-    Find,
-    Found,
-    Hello,
-    Leave,
-    Listed,
-    No,
-    Opening,
-    Record,
-    Status,
-)
+from p2p_labeldp.sites.messages import Apply, Data, Decision, Hello, Listed, No, Opening, Record, Status
 from p2p_labeldp.sites.roll_call import LineUp
 from p2p_labeldp.sites.saved import Saved
 from p2p_labeldp.sites.site_list import ForkedList, SiteList, open_application
@@ -183,9 +167,9 @@ class Learner:
         match message:
             case Apply():
                 return self._apply(sender, message)
-            case Find() if sender == self._invitation.office:
+            case messages.Find() if sender == self._invitation.office:
                 found = [sent.application for sent in self._applications.values() if sent.code == message.code]
-                return Found(tuple(found[:MAX_FOUND]))
+                return messages.Found(tuple(found[: messages.MAX_FOUND]))
             case Listed():
                 if (newest := sites.newest(message.sites)) is not sites:
                     self.progress.change(sites=newest.envelope)
@@ -195,11 +179,13 @@ class Learner:
                 return self._status(sender, message)
             case Hello():  # a removed site learns that from the newer list
                 return Status((), sites.number, ahead=message.clock - time.time())
-            case Cast():
+            case messages.Cast():
                 return self._cast(message.vote)
-            case Carry() if running is not None and running.agreed.line_up.sites.site_of.get(message.sender) == sender:
+            case messages.Carry() if (
+                running is not None and running.agreed.line_up.sites.site_of.get(message.sender) == sender
+            ):
                 return Data(running.accept(message.sender, message.body))
-            case Leave() if member and self._decision():
+            case messages.Leave() if member and self._decision():
                 self.progress.change(left=self.progress.now.left | {sender})
                 return Data()
             case _:

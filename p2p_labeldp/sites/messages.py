@@ -29,7 +29,7 @@ from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import MalformedMessage, RemoteProtocolError
 from p2p_labeldp.protocol.messages import MAX_MESSAGE_BYTES, Cluster, Hash, RecordBytes, Seconds
 from p2p_labeldp.protocol.wire import decode_payload
-from p2p_labeldp.sites.study import MAX_CLUSTERS, MAX_ROWS, MAX_SITES
+from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_ROWS, MAX_SITES
 
 MAX_BATCH = 256  # letters in one message of a relay
 MAX_FOUND = 8  # applications that claim one code; the office computes the code of each

@@ -51,7 +51,7 @@ class Relay:
             nonce_capacity=NONCES,
         )
         self._sites = SiteList(invitation)
-        self._boxes: defaultdict[bytes, _Mailbox] = defaultdict(_Mailbox)
+        self._mailboxes: defaultdict[bytes, _Mailbox] = defaultdict(_Mailbox)
         self._waiting: Counter[bytes] = Counter()  # bytes, by sender: one site cannot use up the room of others
 
     async def _handle(self, sender: bytes, body: bytes) -> bytes:
@@ -65,47 +65,47 @@ class Relay:
                     self._sites = self._sites.newest(message.sites)
                 return Listed()
             case Fetch() if sender in self._sites.sites:
-                return await self._fetch(self._boxes[sender], message)
+                return await self._fetch(self._mailboxes[sender], message)
             case Forward() if sender in self._sites.sites and message.to in self._sites.sites:
-                return await self._forward(sender, self._boxes[message.to], message.letter)
+                return await self._forward(sender, self._mailboxes[message.to], message.letter)
             case _:
                 return No("not in the relay's site list")
 
-    async def _fetch(self, box: _Mailbox, message: Fetch) -> Record:
+    async def _fetch(self, mailbox: _Mailbox, message: Fetch) -> Record:
         for ticket, reply in message.replies:
-            if ticket in box.replies and not box.replies[ticket].done():
-                box.replies[ticket].set_result(reply)
+            if ticket in mailbox.replies and not mailbox.replies[ticket].done():
+                mailbox.replies[ticket].set_result(reply)
         if message.number > self._sites.number:
             return No("the relay has an older site list")
-        box.news.set()  # ends an earlier request, whose connection can be dead
-        box.news = news = asyncio.Event()
-        box.there_until = time.monotonic() + FETCH_SECONDS + ANSWER_SECONDS
-        if not box.letters:
+        mailbox.news.set()  # ends an earlier request, whose connection can be dead
+        mailbox.news = news = asyncio.Event()
+        mailbox.there_until = time.monotonic() + FETCH_SECONDS + ANSWER_SECONDS
+        if not mailbox.letters:
             with suppress(TimeoutError):
                 await asyncio.wait_for(news.wait(), FETCH_SECONDS)
-        if box.news is not news:
+        if mailbox.news is not news:
             return Mail(())
-        box.there_until = time.monotonic() + ANSWER_SECONDS
-        return Mail(take_batch(box.letters))
+        mailbox.there_until = time.monotonic() + ANSWER_SECONDS
+        return Mail(take_batch(mailbox.letters))
 
-    async def _forward(self, sender: bytes, box: _Mailbox, letter: bytes) -> Record:
+    async def _forward(self, sender: bytes, mailbox: _Mailbox, letter: bytes) -> Record:
         cost = max(len(letter), BATCH_BYTES // CONNECTIONS)
-        if time.monotonic() > box.there_until:
+        if time.monotonic() > mailbox.there_until:
             return No("not there")
         if self._waiting[sender] + cost > BATCH_BYTES:
             return No("too many waiting letters")
         ticket = os.urandom(16)
-        box.letters[ticket], box.replies[ticket] = letter, asyncio.get_running_loop().create_future()
+        mailbox.letters[ticket], mailbox.replies[ticket] = letter, asyncio.get_running_loop().create_future()
         self._waiting[sender] += cost
-        box.news.set()
+        mailbox.news.set()
         try:
-            return Data(await asyncio.wait_for(box.replies[ticket], ANSWER_SECONDS))
+            return Data(await asyncio.wait_for(mailbox.replies[ticket], ANSWER_SECONDS))
         except TimeoutError:
             return No("not there")
         finally:
             self._waiting[sender] -= cost
-            box.letters.pop(ticket, None)
-            del box.replies[ticket]
+            mailbox.letters.pop(ticket, None)
+            del mailbox.replies[ticket]
 
 
 def take_batch(letters: dict[bytes, bytes]) -> tuple[tuple[bytes, bytes], ...]:

@@ -23,9 +23,9 @@ from msgspec import Meta
 from p2p_labeldp.errors import MalformedMessage
 from p2p_labeldp.protocol.messages import Hash
 from p2p_labeldp.sites import messages
+from p2p_labeldp.sites.limits import MAX_SITES
 from p2p_labeldp.sites.messages import Nonce, Record, Time
 from p2p_labeldp.sites.site_list import SiteList
-from p2p_labeldp.sites.study import MAX_SITES
 
 
 class Direct(IntEnum):

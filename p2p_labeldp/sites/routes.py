@@ -41,12 +41,8 @@ class _Failed(PeerUnreachable):
 class Routes:
     """Connections of one site. Start ``server`` if the site has an open port, and run ``fetch`` for each relay.
 
-    Args:
-        keys: The site's keys.
-        sites: Returns the current site list.
-        answer: Gets the id of an admitted site and its message, and returns the reply.
-        client: Makes direct calls.
-        relays: The invitation's relays.
+    ``sites`` returns the current site list. ``answer`` gets the id of an admitted site and its message, and returns the
+    reply. ``client`` makes the direct calls.
     """
 
     def __init__(

@@ -23,7 +23,7 @@ from p2p_labeldp.sites.messages import Carry, Cast, Data, Decision, GetPeers, Le
 from p2p_labeldp.sites.opening import Round
 from p2p_labeldp.sites.routes import Routes
 from p2p_labeldp.sites.services import FAILURES, ServiceClient
-from p2p_labeldp.sites.site_list import Application, SiteList
+from p2p_labeldp.sites.site_list import Application
 from p2p_labeldp.sites.site_lobby import SiteLobby
 from p2p_labeldp.sites.site_round import SiteRound
 from p2p_labeldp.sites.site_state import SiteState
@@ -84,16 +84,15 @@ class Site:
         client: HttpClient,
         say: Say,
     ) -> None:
-        self.routes = Routes(keys=state.keys, sites=self._sites, answer=self._answer, client=client, relays=relays)
+        self.routes = Routes(
+            keys=state.keys, sites=lambda: state.sites, answer=self._answer, client=client, relays=relays
+        )
         self._state = state
         self._study = state.sites.invitation.study
         self._learner = learner
         self._show = Changes(say)
         self._lobby = SiteLobby(state, application, learner, self.routes, say)
         self._round: SiteRound | None = None
-
-    def _sites(self) -> SiteList:
-        return self._state.sites
 
     def _answer(self, sender: bytes, message: Record) -> Record:
         if isinstance(message, Ping):

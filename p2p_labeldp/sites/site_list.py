@@ -20,8 +20,9 @@ from p2p_labeldp.errors import MalformedMessage, PrivacyError
 from p2p_labeldp.protocol.messages import Cluster, Hash, Place
 from p2p_labeldp.sites import messages
 from p2p_labeldp.sites.invitation import Invitation
+from p2p_labeldp.sites.limits import MAX_ROWS, MAX_SITES
 from p2p_labeldp.sites.messages import Record, Small
-from p2p_labeldp.sites.study import MAX_ROWS, MAX_SITES, Name
+from p2p_labeldp.sites.study import Name
 
 MAX_ENTRIES = 4 * MAX_SITES
 

@@ -18,7 +18,7 @@ import msgspec
 
 from p2p_labeldp.crypto.identity import SigningKey
 from p2p_labeldp.errors import PeerUnreachable
-from p2p_labeldp.events import Event, Outcome, Reason
+from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http.client import TrafficCount
 from p2p_labeldp.network.peer_setup import PeerSetup
@@ -54,7 +54,7 @@ class SiteRound:
         self._peers: dict[bytes, Peer] = {}
         self._records: dict[bytes, Peers] = {}  # by site
 
-    def _party(self, row: Row) -> PeerSetup:
+    def _setup(self, row: Row) -> PeerSetup:
         opened = self.agreed.opened
         return PeerSetup(
             keys=row.keys,
@@ -74,27 +74,24 @@ class SiteRound:
         A peer could refuse the phases and the flip probability of an earlier invitation. The site has checked both by
         the earlier rules, so the peer only compares the roster's flip probability with the invitation's.
         """
-        party, opened, invitation = self._party(row), self.agreed.opened, self.agreed.line_up.sites.invitation
+        setup, opened, invitation = self._setup(row), self.agreed.opened, self.agreed.line_up.sites.invitation
         if invitation.earlier:
             flip = invitation.flip_probability
             manifest = msgspec.structs.replace(opened.manifest, target_epsilon=None, flip_probability=flip)
             opened = dataclasses.replace(opened, manifest=manifest)
-            party = dataclasses.replace(party, policy=Policy(least_exchange_seconds=0.0))
-        return party.peer(opened)
+            setup = dataclasses.replace(setup, policy=Policy(least_exchange_seconds=0.0))
+        return setup.peer(opened)
 
     async def exchange(self, began: float) -> int:
         """Runs or resumes the round up to the reports, and returns how many peers may report.
 
-        Args:
-            began: Opening time by this computer's clock, Unix seconds.
-
-        Raises:
-            OSError: A state file can't be written.
+        ``began`` is the opening time by this computer's clock, in Unix seconds. Raises ``OSError`` if writing fails.
         """
         opened = self.agreed.opened
         try:
             for row in self.rows:
-                host = Host(key=row.keys.signing_key, client=self, sink=_ignore, store=row.store)
+                # Events are discarded: a log of them could reveal which member the peer selected.
+                host = Host(key=row.keys.signing_key, client=self, sink=lambda _event: None, store=row.store)
                 self._hosts[row.keys.peer_id] = host
                 self._peers[row.keys.peer_id] = peer = self._peer(row)
                 host.start(peer, elapsed=min(max(time.time() - began, 0), opened.manifest.deadlines.closing))
@@ -141,11 +138,8 @@ class SiteRound:
 
     def records(self, request: GetPeers) -> Peers | No:
         """Returns the records of this site's peers, if all of them take part in this round."""
-        if (
-            request.round_id != self.agreed.opened.round_id
-            or not self._hosts
-            or any(peer.over for peer in self._peers.values())
-        ):
+        running = self._hosts and not any(peer.over for peer in self._peers.values())
+        if request.round_id != self.agreed.opened.round_id or not running:
             return No("not in this round")
         own = (peer.directory.find(peer_id) for peer_id, peer in self._peers.items())
         return Peers(tuple((entry.content.cluster, entry.envelope) for entry in own if entry is not None))
@@ -197,9 +191,7 @@ class SiteRound:
 
         Each peer is restored from its log, at the report deadline, so that it sends at once. Reports leave in the order
         of the peers' ids, and their times do not depend on whose label a peer requested.
-
-        Args:
-            deliver: Sends a report to the learner, with retries, and returns the final reply.
+        ``deliver`` sends a report to the learner, with retries, and returns the final reply.
         """
         opened, receipts = self.agreed.opened, 0
         now = opened.manifest.deadlines.report
@@ -220,9 +212,5 @@ class SiteRound:
     def discard(self) -> None:
         """Erases the sealed labels that were not reported."""
         for row in self.rows:
-            for event in self._party(row).gives_up(Outcome.ABSTAINED, Reason.TOO_FEW_HOLDING):
+            for event in self._setup(row).gives_up(Outcome.ABSTAINED, Reason.TOO_FEW_HOLDING):
                 row.store(event)
-
-
-def _ignore(_event: Event) -> None:
-    """Discards an event of a peer. Logging it could reveal which member the peer selected."""

@@ -16,11 +16,8 @@ from p2p_labeldp.config.sections import ModelName
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.protocol.address import parse_place
+from p2p_labeldp.sites.limits import MAX_CLUSTERS, MAX_FEATURES, MAX_ROWS, MAX_SITES
 
-MAX_SITES = 64  # a roll call has a call for each pair of sites
-MAX_ROWS = 200  # per site; each row keeps two files open, and 1,024 is a common limit
-MAX_CLUSTERS = 100
-MAX_FEATURES = 200  # so that the centres of all clusters fit into one message
 PULSES_A_PHASE = 10
 LONGEST_PULSE_SECONDS = 15.0
 

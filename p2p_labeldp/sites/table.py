@@ -18,6 +18,7 @@ from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import check_column, chosen_rows
 from p2p_labeldp.data.user_tables.column_readings import NumberColumn
 from p2p_labeldp.data.user_tables.feature_columns import Features
+from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.data.user_tables.other_lines import total_word
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
@@ -25,7 +26,6 @@ from p2p_labeldp.data.user_tables.table_layout import ROW_NAMES
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.sites.study import Study
 
-FIELD = "data.csv"  # as in the errors of the table's reader
 _REMEDY = "the study asks for it, so talk to the office before you take part"
 _BOUND = "this site has entered a round, so it finishes with the table as it was read then"
 _MOST_DROPPED = 10  # last rows that version 0.1.0 could take for totals
@@ -46,11 +46,7 @@ def reading_of(study: Study, *, fill_gaps: bool) -> TableReading:
 
 
 def features_of(rows: Rows, study: Study, decimal: str | None = None) -> npt.NDArray[np.float64]:
-    """Returns the study's feature columns from a table, as an array of shape (rows, features).
-
-    Raises:
-        ConfigurationError: A column is missing, or a cell has no number in the range of its feature.
-    """
+    """Returns the study's features, shape (n, d). Raises ``ConfigurationError`` unless each cell is in its range."""
     return _examined(rows, study, decimal).features
 
 
@@ -59,15 +55,13 @@ def _examined(rows: Rows, study: Study, decimal: str | None) -> NewRows:
         check_column(name, rows, FIELD)
     found = reading_of(study, fill_gaps=False).apply(rows, decimal=decimal)
     if found.problems:
-        raise ConfigurationError(f"{found.problems[0]}; correct the cell", field=FIELD)
+        raise table_error(f"{found.problems[0]}; correct the cell")
     for (name, feature), column in zip(study.features.items(), found.features.T, strict=True):
         low, high = feature.range
         for row in np.flatnonzero(~((low <= column) & (column <= high))):
             given = "empty" if math.isnan(column[row]) else f"{column[row]:g}"
             needed = f"{low:g} to {high:g} {feature.unit}".rstrip()
-            raise ConfigurationError(
-                f"{rows.place(int(row))}: {name!r} is {given}; the study needs {needed}", field=FIELD
-            )
+            raise table_error(f"{rows.place(int(row))}: {name!r} is {given}; the study needs {needed}")
     return found
 
 
@@ -78,15 +72,13 @@ def examples_of(rows: Rows, study: Study, decimal: str | None = None) -> list[Ex
 
 def _examples(rows: Rows, study: Study, features: npt.NDArray[np.float64]) -> list[Example]:
     if not 1 <= len(rows) <= study.max_rows:
-        raise ConfigurationError(f"{len(rows)} rows given; the invitation allows 1 to {study.max_rows}", field=FIELD)
+        raise table_error(f"{len(rows)} rows given; the invitation allows 1 to {study.max_rows}")
     exact, loose = ({form(name): i for i, name in enumerate(study.classes)} for form in (str.casefold, normalised))
     examples = []
     for row, text in enumerate(rows.column(check_column(study.label, rows, FIELD))):
         label = exact.get(text.casefold(), loose.get(normalised(text)))
         if label is None:
-            raise ConfigurationError(
-                f"{rows.place(row)}: {study.label!r} must be one of {', '.join(study.classes)}", field=FIELD
-            )
+            raise table_error(f"{rows.place(row)}: {study.label!r} must be one of {', '.join(study.classes)}")
         examples.append(Example(features=tuple(features[row].tolist()), label=label))
     return examples
 
@@ -96,12 +88,8 @@ def read_examples(
 ) -> tuple[list[Example], list[str]]:
     """Reads a site's table. Returns its examples, and notes and warnings for the screen.
 
-    Args:
-        path: The file.
-        study: The study.
-        choices: The user's options for reading the file.
-        used: Whether examples are those with which the site entered a round; None if it has entered none. Such a site
-            can only finish with the same examples, so it keeps the reading that gave them.
+    ``used`` says whether examples are those with which the site entered a round; None if it has entered none. Such a
+    site can only finish with the same examples, so it keeps the reading that gave them.
 
     Raises:
         ConfigurationError: The table does not fit the study, or the user must say whether hidden rows take part.
@@ -154,9 +142,8 @@ def _earlier_readings(rows: Rows, path: str, study: Study, choices: Choices) -> 
 def _unexamined(rows: Rows, study: Study, decimal: str) -> npt.NDArray[np.float64]:
     columns = []
     for name, feature in study.features.items():
-        rules = NumberColumn(
-            name=name, decimal=decimal, median=math.nan if feature.missing is None else feature.missing
-        )
+        gap = math.nan if feature.missing is None else feature.missing
+        rules = NumberColumn(name=name, decimal=decimal, median=gap)
         columns += rules.columns(rows.column(check_column(name, rows, FIELD)))
     return np.stack(columns, axis=1)
 

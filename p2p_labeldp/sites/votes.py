@@ -56,10 +56,7 @@ def open_votes(envelopes: Iterable[bytes], round_id: bytes, members: frozenset[b
 
 
 def decision(votes: Iterable[bool], sites: int) -> bool | None:
-    """Returns True if a majority of sites voted to send the reports, False if at least half voted against.
-
-    Returns None while the vote is undecided.
-    """
+    """Returns True if a majority voted to send the reports, False if at least half voted against, otherwise None."""
     cast = list(votes)
     if 2 * cast.count(True) > sites:
         return True
@@ -71,7 +68,7 @@ def covers_all_attempts(study: Study, size: int, flip_probability: float, *, lat
 
     Without ``late_members`` this is the check of version 0.1.0; see ``accounting.planning``.
     """
-    holding, delta = _terms(study, size)
+    holding, delta = _parameters(study, size)
     return planning.roster_fits(
         size, holding, flip_probability, study.epsilon, delta, num_classes=len(study.classes), late_members=late_members
     )
@@ -82,7 +79,7 @@ def flip_probability(study: Study) -> float:
     flip = 0.0
     for size in _planned_sizes(study):
         if not flip or not covers_all_attempts(study, size, flip):
-            holding, delta = _terms(study, size)
+            holding, delta = _parameters(study, size)
             flip = planning.least_roster_flip(size, holding, study.epsilon, delta, num_classes=len(study.classes))
     return flip
 
@@ -92,7 +89,7 @@ def epsilon_at(study: Study, flip_probability: float, sizes: Iterable[int] = ())
     study's own unless the flip probability is too small for that."""
     epsilon, classes = study.epsilon, len(study.classes)
     for size in sorted({*_planned_sizes(study), *sizes}):
-        holding, delta = _terms(study, size)
+        holding, delta = _parameters(study, size)
         if not planning.roster_fits(size, holding, flip_probability, epsilon, delta, num_classes=classes):
             epsilon = planning.roster_epsilon(size, holding, flip_probability, delta, num_classes=classes)
             if epsilon == math.inf:
@@ -105,5 +102,5 @@ def _planned_sizes(study: Study) -> range:
     return range(study.minimum_size, min(study.minimum_size + PLANNED_SIZES, study.most_rows) + 1)
 
 
-def _terms(study: Study, size: int) -> tuple[int, float]:
+def _parameters(study: Study, size: int) -> tuple[int, float]:
     return planning.holding_minimum(size, study.tolerated_loss), planning.roster_delta(size) / study.attempts

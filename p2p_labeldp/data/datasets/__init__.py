@@ -12,8 +12,6 @@ The classes of each data set are hard-coded. Reading them from the labels would 
 scikit-learn is imported inside functions, because the import takes a second and peers do not need it.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.data.datasets.images import Images, read_images
 from p2p_labeldp.data.datasets.split import SYNTHETIC_PEERS, Split, known, label_space_of, load
 

@@ -17,22 +17,15 @@ Rows = tuple[npt.NDArray[np.float64], npt.NDArray[np.uint8]]
 
 
 def _scikit_learn(loader: str, random: np.random.RandomState, wanted: int) -> Rows:
-    """Loads a data set with the function of ``sklearn.datasets`` that ``loader`` names."""
     from sklearn import datasets
 
     features, labels = getattr(datasets, loader)(return_X_y=True)
     return np.ascontiguousarray(features, dtype=np.float64), labels.astype(np.uint8)
 
 
-_breast_cancer = partial(_scikit_learn, "load_breast_cancer")  # Wisconsin diagnostic data: 569 rows, 30 features
-_ten_digits = partial(_scikit_learn, "load_digits")  # handwritten digits of 8 x 8 pixels: 1,797 rows, 64 features
-_iris = partial(_scikit_learn, "load_iris")  # Fisher's iris: 150 rows, 4 features
-_wine = partial(_scikit_learn, "load_wine")  # wines of three cultivars: 178 rows, 13 features
-
-
 def _digits(random: np.random.RandomState, wanted: int) -> Rows:
     """Loads the handwritten digits with two classes, even and odd."""
-    features, digits = _ten_digits(random, wanted)
+    features, digits = _scikit_learn("load_digits", random, wanted)
     return features, digits % 2
 
 
@@ -54,12 +47,9 @@ def _synthetic(random: np.random.RandomState, wanted: int) -> Rows:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Source:
-    """Classes and rows of a data set.
+    """The public classes of a data set, and a function that returns its rows.
 
-    Args:
-        classes: The public classes. Label i is the i-th class.
-        rows: Function that returns the rows. Its arguments are a generator and the number of rows, which only synthetic
-            data uses.
+    The arguments of ``rows`` are a generator and the number of rows, which only synthetic data uses.
     """
 
     classes: LabelSpace
@@ -71,10 +61,10 @@ def _source(classes: tuple[str, ...], rows: Callable[[np.random.RandomState, int
 
 
 SOURCES: dict[str, Source] = {
-    "breast-cancer": _source(("malignant", "benign"), _breast_cancer),
+    "breast-cancer": _source(("malignant", "benign"), partial(_scikit_learn, "load_breast_cancer")),  # 569 x 30
     "digits": _source(("even", "odd"), _digits),
-    "digits-10": _source(tuple("0123456789"), _ten_digits),
-    "iris": _source(("setosa", "versicolor", "virginica"), _iris),
+    "digits-10": _source(tuple("0123456789"), partial(_scikit_learn, "load_digits")),  # 1,797 x 64 pixels
+    "iris": _source(("setosa", "versicolor", "virginica"), partial(_scikit_learn, "load_iris")),  # 150 x 4
     "synthetic": _source(("a", "b"), _synthetic),
-    "wine": _source(("class_0", "class_1", "class_2"), _wine),
+    "wine": _source(("class_0", "class_1", "class_2"), partial(_scikit_learn, "load_wine")),  # 178 x 13
 }

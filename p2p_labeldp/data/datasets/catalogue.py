@@ -18,13 +18,7 @@ UNTRIED = "downloads are tested with a local server; these addresses have never 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DataFile:
-    """One decompressed file.
-
-    Args:
-        name: File name without a suffix for compression.
-        size: Size in bytes.
-        sha256: Checksum of the content, hexadecimal.
-    """
+    """One decompressed file: its name without a suffix for compression, its size in bytes, and its checksum (hex)."""
 
     name: str
     size: int
@@ -60,11 +54,7 @@ class ImageSet:
 
 
 def find(name: str) -> ImageSet:
-    """Returns the image data set with this name.
-
-    Raises:
-        ConfigurationError: The name is unknown.
-    """
+    """Returns the image data set with this name, or raises ``ConfigurationError``."""
     if name not in IMAGE_SETS:
         raise ConfigurationError(f"{name!r} given; it must be one of {', '.join(IMAGE_SETS)}", field="data.name")
     return IMAGE_SETS[name]

@@ -1,15 +1,13 @@
 """Downloads image data sets with pooch and verifies their checksums.
 
 Each file is decompressed and compared with the published checksum before it gets its final name, so no unverified file
-ever has that name. The sources are tried in turn. The tests use a local server; the addresses in the catalogue have
-never been tried.
+ever has that name. The sources are tried in turn; ``catalogue`` says how far they are tested.
 """
 
 from __future__ import annotations
 
 import hashlib
 import logging
-import shutil
 import tarfile
 import tempfile
 import zlib
@@ -35,16 +33,13 @@ def fetch(
     sources: Sequence[str] | None = None,
     say: Callable[[str], None] = nobody_listens,
 ) -> list[Path]:
-    """Downloads the missing files of a data set.
+    """Downloads the missing files of a data set, and returns their paths.
 
     Args:
         wanted: The data set.
         directory: The data directory. It is created if missing.
         sources: Addresses to use instead of the catalogue's. Each ends in a slash.
         say: Called with a line of text for each download.
-
-    Returns:
-        The new files.
 
     Raises:
         ConfigurationError: The directory cannot be written to, or has a file of that name with other content.
@@ -59,47 +54,36 @@ def fetch(
             raise ConfigurationError(f"{str(found.path)!r} is {found.state.value}; remove it first", field="data fetch")
     if not missing:
         return []
-    home = directory / wanted.name
+    home, written = directory / wanted.name, []
+    downloads = {wanted.archive: missing} if wanted.archive else {f"{file.name}.gz": [file] for file in missing}
     try:
         home.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(prefix=".fetch-", dir=home) as scratch:
-            return _from_sources(wanted, missing, tuple(sources or wanted.sources), home, Path(scratch), say)
+            for name, files in downloads.items():
+                for path in _verified(wanted, files, sources or wanted.sources, Path(scratch, name), say):
+                    (home / wanted.folder).mkdir(exist_ok=True)
+                    written.append(path.replace(home / wanted.folder / path.name))
     except OSError as exc:
         raise ConfigurationError(f"{str(home)!r} can't be written to: {exc.strerror}", field="--data-dir") from exc
-
-
-def _from_sources(
-    wanted: ImageSet,
-    missing: list[DataFile],
-    sources: tuple[str, ...],
-    home: Path,
-    scratch: Path,
-    say: Callable[[str], None],
-) -> list[Path]:
-    names = [wanted.archive] if wanted.archive else [f"{file.name}.gz" for file in missing]
-    written: list[Path] = []
-    for name in names:
-        failures = []
-        for source in sources:
-            say(f"{source}{name}")
-            try:
-                downloaded = _download(source + name, scratch / name)
-                if wanted.archive:
-                    written += _unpacked(wanted, missing, downloaded, home, scratch)
-                else:
-                    file = next(one for one in missing if name == f"{one.name}.gz")
-                    _verify_checksum(file, _decompress(downloaded, file))
-                    written.append(Path(shutil.move(downloaded, home / name)))
-                break
-            except TransportError as exc:
-                failures.append(f"{source}{name}: {exc}")
-        else:
-            raise TransportError("; ".join(failures))
     return written
 
 
-def _download(url: str, path: Path) -> Path:
-    """Downloads one file and returns its path."""
+def _verified(
+    wanted: ImageSet, files: list[DataFile], sources: Sequence[str], path: Path, say: Callable[[str], None]
+) -> list[Path]:
+    """Downloads to ``path`` from the first source that has the published content. Returns the paths of ``files``."""
+    failures = []
+    for url in (source + path.name for source in sources):
+        say(url)
+        try:
+            _download(url, path)
+            return _unpacked(path, wanted.folder, files) if wanted.archive else [_checked(path, files[0])]
+        except TransportError as exc:
+            failures.append(f"{url}: {exc}")
+    raise TransportError("; ".join(failures))
+
+
+def _download(url: str, path: Path) -> None:
     import pooch
     import requests
 
@@ -108,24 +92,18 @@ def _download(url: str, path: Path) -> Path:
     pooch.get_logger().setLevel(logging.WARNING)
     downloader = pooch.HTTPDownloader(timeout=TIMEOUT_SECONDS)
     try:
-        return Path(pooch.retrieve(url, known_hash=None, fname=path.name, path=path.parent, downloader=downloader))
+        pooch.retrieve(url, known_hash=None, fname=path.name, path=path.parent, downloader=downloader)
     except requests.RequestException as exc:  # RequestException is an OSError, like the error for a full disk
-        raise TransportError(f"can't be downloaded: {_reason(exc)}") from exc
+        reason = type(exc).__name__ if exc.response is None else f"status {exc.response.status_code}"
+        raise TransportError(f"can't be downloaded: {reason}") from exc
 
 
-def _reason(error: Exception) -> str:
-    """Returns a short reason for a failed download: the HTTP status, or the type of the exception."""
-    response = getattr(error, "response", None)
-    if response is not None:
-        return f"status {response.status_code}"
-    return type(error).__name__
-
-
-def _decompress(path: Path, file: DataFile) -> bytes:
+def _checked(path: Path, file: DataFile) -> Path:
     try:
-        return read(path, most=file.size + 1)
+        _verify_checksum(file, read(path, most=file.size + 1))
     except (EOFError, zlib.error, OSError) as exc:
         raise TransportError("the download is truncated or not a valid gzip file") from exc
+    return path
 
 
 def _verify_checksum(file: DataFile, content: bytes) -> None:
@@ -136,21 +114,17 @@ def _verify_checksum(file: DataFile, content: bytes) -> None:
         )
 
 
-def _unpacked(wanted: ImageSet, missing: list[DataFile], archive: Path, home: Path, scratch: Path) -> list[Path]:
-    """Extracts only the wanted files from an archive: all of them or none."""
-    folder = home / wanted.folder
-    ready = []
+def _unpacked(archive: Path, folder: str, files: list[DataFile]) -> list[Path]:
+    """Extracts only these files from a folder of an archive, and puts them next to the archive."""
     try:
         with tarfile.open(archive) as members:
-            for file in missing:
-                member = members.extractfile(f"{wanted.folder}/{file.name}")
+            for file in files:
+                member = members.extractfile(f"{folder}/{file.name}")
                 content = b"" if member is None else member.read(file.size + 1)
                 _verify_checksum(file, content)
-                ready.append(scratch / file.name)
-                ready[-1].write_bytes(content)
+                archive.with_name(file.name).write_bytes(content)
     except (tarfile.TarError, EOFError, zlib.error) as exc:
         raise TransportError("the download is truncated or not a valid archive") from exc
     except KeyError as exc:
         raise TransportError(f"the archive lacks a file: {exc.args[0]}") from exc
-    folder.mkdir(exist_ok=True)
-    return [Path(shutil.move(path, folder / path.name)) for path in ready]
+    return [archive.with_name(file.name) for file in files]

@@ -15,13 +15,10 @@ CIFAR_RECORD = 1 + 3 * 32 * 32
 
 
 def idx(content: bytes, name: str) -> Bytes:
-    """Returns the array of unsigned bytes in an IDX file.
+    """Returns the array of unsigned bytes in an IDX file, or raises ``ConfigurationError``.
 
     The header consists of two zero bytes, an 8 for unsigned bytes, the number of dimensions, and each dimension in four
     bytes, most significant first.
-
-    Raises:
-        ConfigurationError: The header has a different format, or does not fit the length of the content.
     """
     if len(content) < 4 or content[:3] != b"\0\0\x08" or len(content) < 4 + 4 * content[3]:
         raise _unfit(name, "not an IDX file of unsigned bytes")

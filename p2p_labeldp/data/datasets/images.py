@@ -17,15 +17,10 @@ from p2p_labeldp.errors import ConfigurationError
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Images:
-    """An image data set with its published split.
+    """An image data set with its published split: flattened images, shape (n, d), and their labels, shape (n,).
 
-    Args:
-        train_pixels: Flattened training images, shape (n, d), uint8.
-        train_labels: Labels of the training images, shape (n,), uint8, indices into ``label_space``.
-        test_pixels: Flattened test images, shape (m, d), uint8.
-        test_labels: Labels of the test images, shape (m,), uint8.
-        label_space: The public classes, including classes without a row.
-        verified: Whether all files have the published content. If not, results must say ``unverified``.
+    ``label_space`` includes classes without a row. ``verified`` says whether all files have the published content. If
+    not, results must say ``unverified``.
     """
 
     train_pixels: Bytes
@@ -37,17 +32,11 @@ class Images:
 
 
 def read_images(name: str, *, directory: str | Path | None = None, verify: bool = True) -> Images:
-    """Reads an image data set from disk.
-
-    Args:
-        name: ``mnist``, ``fashion-mnist`` or ``cifar-10``.
-        directory: The data directory; see ``local_files``.
-        verify: Whether to refuse content that is not the published one. Truncated files and files of another format are
-            always refused.
+    """Reads ``mnist``, ``fashion-mnist`` or ``cifar-10`` from the data directory; see ``local_files``.
 
     Raises:
-        ConfigurationError: The name is unknown, or a file is missing, truncated or altered. The message says what to
-            do.
+        ConfigurationError: The name is unknown, or a file is missing, truncated or of another format. With ``verify``,
+            also if a file does not have the published content.
     """
     wanted, place = catalogue.find(name), data_directory(directory)
     parts, verified = [], True

@@ -11,7 +11,6 @@ import gzip
 import hashlib
 import os
 import zlib
-from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
@@ -36,12 +35,8 @@ class FileState(Enum):
 class Found:
     """Result of looking for a file.
 
-    Args:
-        file: The file that was looked for.
-        path: Its path, or None if it is missing.
-        state: Whether it is missing, truncated, altered or verified.
-        content: Decompressed content; empty if the file is missing or cannot be decompressed.
-        detail: Message that says what is wrong and what to do; empty for a verified file.
+    ``content`` is decompressed; it is empty if the file is missing or cannot be decompressed. ``detail`` says what is
+    wrong and what to do; it is empty for a verified file.
     """
 
     file: DataFile
@@ -63,11 +58,7 @@ def data_directory(given: str | Path | None = None) -> Path:
 
 
 def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
-    """Reads a file and compares its content with the published checksum.
-
-    Raises:
-        ConfigurationError: The file exists but cannot be read.
-    """
+    """Compares a file with the published checksum. Raises ``ConfigurationError`` if it exists and cannot be read."""
     path = find(wanted, file, directory)
     if path is None:
         hint = (
@@ -97,7 +88,11 @@ def look(wanted: ImageSet, file: DataFile, directory: Path) -> Found:
 
 def find(wanted: ImageSet, file: DataFile, directory: Path) -> Path | None:
     """Returns the path of a file without reading it, or None if the file is missing."""
-    return next((place for place in _places(wanted, file, directory) if place.is_file()), None)
+    folders = [directory / wanted.name]
+    if wanted.folder:
+        folders += [directory / wanted.name / wanted.folder, directory / wanted.folder]
+    paths = (folder / name for folder in folders for name in (file.name, f"{file.name}.gz"))
+    return next(filter(Path.is_file, paths), None)
 
 
 def read(path: Path, *, most: int) -> bytes:
@@ -105,12 +100,3 @@ def read(path: Path, *, most: int) -> bytes:
     file from filling the memory."""
     with gzip.open(path) if path.suffix == ".gz" else path.open("rb") as stream:
         return stream.read(most)
-
-
-def _places(wanted: ImageSet, file: DataFile, directory: Path) -> Iterator[Path]:
-    folders = [directory / wanted.name]
-    if wanted.folder:
-        folders += [directory / wanted.name / wanted.folder, directory / wanted.folder]
-    for folder in folders:
-        yield folder / file.name
-        yield folder / f"{file.name}.gz"

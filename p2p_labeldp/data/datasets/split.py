@@ -12,7 +12,7 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.data.datasets.catalogue import IMAGE_SETS
-from p2p_labeldp.data.datasets.images import read_images
+from p2p_labeldp.data.datasets.images import Images, read_images
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Stream
@@ -29,12 +29,10 @@ class Split:
         train_features: One row per peer, shape (n, d), float64; peer i holds row i. Public.
         train_labels: The private labels, shape (n,), uint8, indices into ``label_space``.
         test_features: Held-out rows, shape (m, d), float64.
-        test_labels: Labels of the held-out rows, shape (m,), uint8. They are used to test the model and are not
-            protected.
+        test_labels: Their labels, shape (m,), uint8. They test the model and are not protected.
         label_space: The public classes.
         name: Name of the data set.
-        verified: False if the files differ from the published data set. Then results must say
-            ``unverified``.
+        verified: False if the files differ from the published ones. Then results must say ``unverified``.
         feature_names: Names of the features, if they have any.
     """
 
@@ -83,7 +81,7 @@ def load(
     # RandomState, not Generator: NumPy never changes its streams, so a seed always gives the same split.
     random = np.random.RandomState(randomness.generator_seed(seed, Stream.DATA, 0))
     if name in IMAGE_SETS:
-        return _images(name, random, peers, directory, verify)
+        return _of_images(read_images(name, directory=directory, verify=verify), name, random, peers)
     features, labels = SOURCES[name].rows(random, _rows_for(peers or SYNTHETIC_PEERS, test_share))
     order = random.permutation(len(labels))
     held_out = math.ceil(len(labels) * test_share)
@@ -104,10 +102,7 @@ def load(
     )
 
 
-def _images(
-    name: str, random: np.random.RandomState, peers: int | None, directory: str | Path | None, verify: bool
-) -> Split:
-    found = read_images(name, directory=directory, verify=verify)
+def _of_images(found: Images, name: str, random: np.random.RandomState, peers: int | None) -> Split:
     available = len(found.train_labels)
     _check_peers(peers, available, name)
     train = random.permutation(available)[:peers]
@@ -159,11 +154,7 @@ def known() -> list[str]:
 
 
 def label_space_of(name: str) -> LabelSpace:
-    """Returns the classes of a data set without reading its rows.
-
-    Raises:
-        ConfigurationError: The name is unknown.
-    """
+    """Returns the classes of a data set without reading its rows. An unknown name raises ``ConfigurationError``."""
     known_sets = SOURCES | IMAGE_SETS
     if name not in known_sets:
         raise ConfigurationError(f"{name!r} given; the known names are {', '.join(known())}", field="data.name")

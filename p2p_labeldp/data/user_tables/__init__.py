@@ -6,7 +6,7 @@ The file is read as text, a conversion is chosen for each column, and the column
   read it, ``table_layout`` finds the header, ``other_lines`` removes totals and footnotes, ``hidden_cells`` finds
   the rows and columns that a workbook hides, ``sheet_surveys`` its size and its percentages
 - ``feature_columns`` and ``label_column``: decide how each column is read, or ask the user
-- ``column_readings``: these decisions as a record that can be saved; ``new_rows`` examines other rows with it
+- ``column_readings`` and ``table_reading``: these decisions as a record that can be saved and applied to new rows
 - ``disclosure_warnings``: what the table may reveal
 - ``table``: combines these steps
 
@@ -14,12 +14,12 @@ A guarantee is of no use if the table was misread. So every changed value gets a
 question to the user.
 """
 
-from p2p_labeldp.data.user_tables.column_readings import NewRows, TableReading
+from p2p_labeldp.data.user_tables.choices import Choices
 from p2p_labeldp.data.user_tables.disclosure_warnings import diagnostics
-from p2p_labeldp.data.user_tables.feature_columns import Choices
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable
 from p2p_labeldp.data.user_tables.table import NAME, Look, UserTable, from_arrays, load, look
 from p2p_labeldp.data.user_tables.table_files import ENDINGS, read
+from p2p_labeldp.data.user_tables.table_reading import NewRows, TableReading
 
 __all__ = [
     "ENDINGS",

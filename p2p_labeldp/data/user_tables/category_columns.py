@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 
 import numpy as np
 
@@ -20,18 +21,12 @@ MOST_TEXTS = 1000
 
 
 def category_column(column: Column, *, hint: str = "") -> Decision:
-    """Reads a column as categories, or leaves it out if it has too many distinct texts.
-
-    Args:
-        column: The column.
-        hint: Appended to the note of a column that is left out.
-    """
+    """Reads a column as categories. With too many distinct texts it is left out, and ``hint`` ends its note."""
     replacements = column.choice.texts
-    counts: dict[str, int] = {}
+    counts: Counter[str] = Counter()
     for code in np.flatnonzero(column.present).tolist():
         text = column.cells.texts[code]
-        text = replacements.get(text, text)
-        counts[text] = counts.get(text, 0) + int(column.counts[code])
+        counts[replacements.get(text, text)] += int(column.counts[code])
     spellings, ambiguous = merged(counts) if len(counts) <= MOST_TEXTS else ({}, [])
     for text, meant in spellings.items():
         counts[meant] += counts.pop(text)
@@ -54,12 +49,8 @@ def category_column(column: Column, *, hint: str = "") -> Decision:
         texts={**spellings, **{text: spellings.get(meant, meant) for text, meant in replacements.items()}},
         gaps=column.missing > 0,
     )
-    return Decision(
-        summary=column.summary("category", categories=categories),
-        reading=reading,
-        features=reading.columns(column.cells),
-        findings=findings,
-    )
+    summary = column.summary("category", categories=categories)
+    return Decision(summary=summary, reading=reading, features=reading.columns(column.cells), findings=findings)
 
 
 def _merge_notes(column: Column, spellings: dict[str, str]) -> list[Finding]:

@@ -20,6 +20,7 @@ import numpy.typing as npt
 
 Codes = npt.NDArray[np.int32]
 _OTHER = re.compile(r"[^0-9.\-\n]")
+_UNSEEN = dict.fromkeys((0x0, 0xAD, 0x200B, 0x200E, 0x200F, 0x2060, 0xFEFF))
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,13 +148,9 @@ def cleaned(text: str) -> str:
 
     Combining accents are joined to their letters (Unicode's form NFC).
     """
-    text = text.strip()
     if text.isascii():
-        return text.replace("\0", "").strip() if "\0" in text else text
+        return text.replace("\0", "").strip()
     return unicodedata.normalize("NFC", text.translate(_UNSEEN)).strip()
-
-
-_UNSEEN = dict.fromkeys((0x0, 0xAD, 0x200B, 0x200E, 0x200F, 0x2060, 0xFEFF))
 
 
 def plain(value: object) -> str:

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from p2p_labeldp.data.user_tables.findings import FIELD, Finding, quoted, short
+from p2p_labeldp.data.user_tables.findings import Finding, quoted, short, table_error
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.errors import ConfigurationError
@@ -49,11 +49,10 @@ class Choices:
 
 @dataclass(slots=True, kw_only=True)
 class ColumnChoice:
-    """The user's ``--read`` options for one column: its type, and replacements for cell texts.
+    """The user's ``--read`` options for one column.
 
-    Args:
-        kind: ``number`` or ``category``; None if it is to be detected.
-        texts: Maps cell texts to their replacements. An empty replacement means a missing value.
+    ``kind`` is one of ``KINDS``, or None if it is to be detected. ``texts`` maps cell texts to their replacements. An
+    empty replacement means a missing value.
     """
 
     kind: str | None = None
@@ -87,15 +86,12 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
     """Returns the rows that take part, with a note or question if a workbook hides some.
 
     Only the screen gets their number: a filter on the label column hides the rows of one class.
-
-    Raises:
-        ConfigurationError: All rows are hidden.
     """
     if not rows.hidden_rows or (HIDDEN_ROWS in choices.keep and HIDDEN_ROWS not in choices.leave_out):
         return rows, []
     leave_out, keep = ("--leave-out", HIDDEN_ROWS), ("--keep", HIDDEN_ROWS)
     if len(rows.hidden_rows) == len(rows):
-        raise ConfigurationError(f"the workbook hides all rows; remove its filter, or add {quoted(keep)}", field=FIELD)
+        raise table_error(f"the workbook hides all rows; remove its filter, or add {quoted(keep)}")
     hides = f"the workbook hides {len(rows.hidden_rows)} of {len(rows)} rows, first {rows.place(rows.hidden_rows[0])}"
     if HIDDEN_ROWS in choices.leave_out:
         note = Finding(text=f"{hides}; they take no part", saved="hidden rows take no part", kind="hidden")
@@ -108,11 +104,7 @@ def chosen_rows(rows: Rows, choices: Choices) -> tuple[Rows, list[Finding]]:
 
 
 def column_choices(read: Iterable[str], rows: Rows) -> dict[str, ColumnChoice]:
-    """Parses ``--read`` options, such as ``age:999=`` or ``ward:category``, and groups them by column.
-
-    Raises:
-        ConfigurationError: An option is malformed, or names a column or text that the table does not have.
-    """
+    """Parses ``--read`` options, such as ``age:999=`` or ``ward:category``, and groups them by column."""
     found: dict[str, ColumnChoice] = {}
     for entry in read:
         # Names and texts can contain both signs, so the table decides where an option is split.

@@ -1,15 +1,9 @@
-"""How the columns of a table were read: a record that can be saved and applied to other rows.
-
-Training and scoring use the same record, so a text means the same in both. Columns are found by name, in any order.
-
-    reading = msgspec.json.decode(saved, type=TableReading)
-    rows = reading.apply(user_tables.read("new.csv"))
-"""
+"""Rules that convert one column to features. They can be saved, as a part of a ``TableReading``."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from itertools import repeat
 from types import MappingProxyType
 from typing import TypeAlias
 
@@ -17,11 +11,8 @@ import msgspec
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.findings import Finding
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER, number, unit_of
-from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.spellings import normalised
 
 MISSING = frozenset({
@@ -94,9 +85,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
         values = _plain_values(cells.texts, decimal) if cells.plain else None
         if values is None:
             typed = [False] * len(cells.texts) if cells.typed is None else cells.typed.tolist()
-            values = np.array(
-                [self._value(*cell, decimal) for cell in zip(cells.texts, typed, strict=True)], np.float64
-            )
+            values = np.array(list(map(self._value, cells.texts, typed, repeat(decimal))), dtype=np.float64)
         if not self.texts:
             return values
         forms = {number(text, self.decimal) or number(text, ""): value for text, value in self.texts.items()}
@@ -133,9 +122,7 @@ class NumberColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind", 
     def columns(self, cells: Cells, values: Floats | None = None) -> list[Floats]:
         """Converts the column to one array per feature. Cells that are not numbers become ``UNKNOWN``.
 
-        Args:
-            cells: The column.
-            values: Result of the method ``values`` for this column, if it is already known.
+        ``values`` is the result of the method ``values`` for this column, if it is already known.
         """
         values = self.values(cells) if values is None else values
         gaps = np.isnan(values)
@@ -198,60 +185,3 @@ class CategoryColumn(msgspec.Struct, frozen=True, kw_only=True, tag_field="kind"
 
 
 ColumnReading: TypeAlias = NumberColumn | CategoryColumn
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class NewRows:
-    """Features of new rows, converted by the same rules as the training table.
-
-    Args:
-        features: Features of the m rows that could be converted, shape (m, d).
-        kept: Indices of these rows in the new table, shape (m,).
-        problems: One sentence for each text that could not be converted, with its line numbers.
-        findings: Notes for the user, such as cells that were filled, or values far outside the known range.
-    """
-
-    features: Floats
-    kept: npt.NDArray[np.int64]
-    problems: tuple[str, ...]
-    findings: tuple[Finding, ...] = ()
-
-
-class TableReading(msgspec.Struct, frozen=True, kw_only=True):
-    """Rules that convert the columns of a table to features. They are saved with the model.
-
-    Args:
-        label: Name of the label column. New rows need no such column.
-        classes: The classes, in the order of the model's outputs.
-        columns: Conversion rules for each column that the model uses.
-        version: Format version of this record.
-    """
-
-    label: str
-    classes: tuple[str, ...]
-    columns: tuple[ColumnReading, ...]
-    version: int = 1
-
-    @property
-    def label_space(self) -> LabelSpace:
-        """The classes of the label column, as a ``LabelSpace``."""
-        return LabelSpace(classes=self.classes)
-
-    @property
-    def features(self) -> tuple[str, ...]:
-        """Names of the features, in the order of the model's inputs."""
-        return tuple(name for column in self.columns for name in column.features)
-
-    def apply(self, rows: Rows, *, decimal: str | None = None) -> NewRows:
-        """Converts new rows to features, by the same rules as the training table.
-
-        Args:
-            rows: Another table. Its columns can have another order, and there can be more of them.
-            decimal: Decimal sign of ``rows``. Default: the sign that its numbers show.
-
-        Raises:
-            ConfigurationError: Columns are missing, or the table is ambiguous (``UnsettledTable``).
-        """
-        from p2p_labeldp.data.user_tables.new_rows import examine  # the examination builds on this module
-
-        return examine(rows, self, decimal=decimal)

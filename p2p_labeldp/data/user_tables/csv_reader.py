@@ -18,14 +18,12 @@ from pathlib import Path
 import numpy as np
 
 from p2p_labeldp.data.user_tables.encodings import encoding_of
-from p2p_labeldp.data.user_tables.file_kinds import MAX_BYTES, content
-from p2p_labeldp.data.user_tables.findings import FIELD
+from p2p_labeldp.data.user_tables.file_kinds import content
+from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.records import Part, Record, check_size
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_layout import SAMPLE, Header, Known, header_of, table_of
 from p2p_labeldp.errors import ConfigurationError
-
-__all__ = ["FIELD", "MAX_BYTES", "SEPARATORS", "Rows", "parse", "read"]
 
 SEPARATORS = {",": "comma", ";": "semicolon", "\t": "tab", "|": "bar"}
 _PART = 500  # records that are parsed at once
@@ -34,19 +32,13 @@ _CONTENT = re.compile(r'[^\s,;|"]')  # spreadsheets save empty rows as separator
 
 
 def read(path: str | Path, *, encoding: str | None = None, separator: str | None = None) -> Rows:
-    """Reads a CSV file or another delimited text file as a table.
+    """Reads a delimited text file, which can be packed by gzip or zip, or raises ``ConfigurationError``.
 
-    Args:
-        path: The file; it can be packed by gzip or zip.
-        encoding: Name of the text encoding; None if it is to be detected.
-        separator: Field separator, one of ``SEPARATORS``; None if it is to be detected.
-
-    Raises:
-        ConfigurationError: The file is unreadable or ambiguous. The message says what to do.
+    ``encoding`` and ``separator`` (one of ``SEPARATORS``) are detected unless they are given.
     """
     found = content(path)
     if found.kind != "text":
-        raise ConfigurationError(f"{str(path)!r} is not a text file", field=FIELD)
+        raise table_error(f"{str(path)!r} is not a text file")
     return parse(found.data, encoding=encoding, separator=separator)
 
 
@@ -70,19 +62,14 @@ def parse(
         sample[0] = "\n"  # keeps the line numbers
     if not any(map(_CONTENT.search, sample)):
         if any(map(_CONTENT.search, islice(_lines(data, name), skipped, None))):
-            raise ConfigurationError(f"the first {SAMPLE} lines are empty; remove them", field=FIELD)
-        raise ConfigurationError("the file is empty; a header line and one row for each person are needed", field=FIELD)
+            raise table_error(f"the first {SAMPLE} lines are empty; remove them")
+        raise table_error("the file is empty; a header line and one row for each person are needed")
     chosen, header = _separator(sample, separator, label)
     check_size(data.count(b"\n") - header.line, len(header.names))  # fail before the slow parsing
     parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
     found = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"), classes=classes)
-    return Rows(
-        names=found.names,
-        columns=found.columns,
-        lines=found.lines.tolist(),
-        separator=chosen,
-        notes=[*notes, *found.notes],
-    )
+    notes += found.notes
+    return Rows(names=found.names, columns=found.columns, lines=found.lines.tolist(), separator=chosen, notes=notes)
 
 
 def _lines(data: bytes, encoding: str) -> Iterator[str]:
@@ -115,9 +102,8 @@ def _separator(sample: list[str], given: str | None, label: Known) -> tuple[str,
         return best, found[best][1]
     if errors:
         raise errors[0]
-    raise ConfigurationError(
-        "no comma, semicolon, tab or bar divides the file's lines; a header line and two columns or more are needed",
-        field=FIELD,
+    raise table_error(
+        "no comma, semicolon, tab or bar divides the file's lines; a header line and two columns or more are needed"
     )
 
 
@@ -149,17 +135,12 @@ def _parts(lines: Iterator[str], separator: str, skipped: int, *, size: int = _P
             line = reader.line_num
             yield records, ends + skipped
     except csv.Error as exc:
+        line = reader.line_num + skipped
         if "field larger" in str(exc):
-            raise ConfigurationError(
-                f"a field in line {reader.line_num + skipped} is longer than {_MAX_CELL >> 20} MiB; close its quotes,"
-                " or leave the column out",
-                field=FIELD,
-            ) from exc
-        raise ConfigurationError(
-            f"the quotes up to line {reader.line_num + skipped} don't match; close them, and double a quote"
-            " within a field",
-            field=FIELD,
-        ) from exc
+            problem = f"a field in line {line} is longer than {_MAX_CELL >> 20} MiB"
+            raise table_error(f"{problem}; close its quotes, or leave the column out") from exc
+        problem = f"the quotes up to line {line} don't match"
+        raise table_error(f"{problem}; close them, and double a quote within a field") from exc
     finally:
         csv.field_size_limit(limit)
 

@@ -23,11 +23,8 @@ def decimal_signs(
 ) -> tuple[dict[str, str], list[Finding]]:
     """Returns the decimal sign of each column, and notes and questions for the user.
 
-    Args:
-        columns: The columns that can be features, by name.
-        given: The sign that the user gives; None if it is to be detected.
-        separator: The character between the fields of the file.
-        expected: Returns the sign that suits the known values of a column, or an empty text.
+    ``given`` is the user's sign; None if it is to be detected. ``expected`` returns the sign that suits the known
+    values of a column, or an empty text.
     """
     if given is not None:
         if given not in (".", ","):
@@ -51,10 +48,9 @@ def decimal_signs(
         elif (commas is None) != (points is None):
             found[name] = "," if commas else "."
             if commas or evidence.either_comma:
-                other = seen[commas or points or ""]
-                findings += _noted(
-                    name, evidence, found[name], f"{commas or points!r} has {other.comma or other.point!r}"
-                )
+                other = commas or points or ""
+                because = f"{other!r} has {seen[other].comma or seen[other].point!r}"
+                findings += _noted(name, evidence, found[name], because)
         elif expected and (sign := expected(name)):
             found[name] = sign
             if evidence.either_comma or (sign, separator) != (".", ","):
@@ -94,13 +90,11 @@ def _by_separator(seen: Mapping[str, Signs], separator: str) -> tuple[str, list[
     assert text
     whole, fraction = text.replace(",", "").replace(".", ""), text.replace(",", ".")
     return ".", [
-        Finding(
-            text=f"{text!r} in {name!r} can have a thousands separator or a decimal sign; use --decimal "
+        _finding(
+            name,
+            f"{text!r} in {name!r} can have a thousands separator or a decimal sign; use --decimal "
             f"{',' if commas else '.'} for {fraction}, or --decimal {'.' if commas else ','} for {whole}",
-            column=name,
-            open=True,
-            saved=f"{name!r}: its numbers can have a thousands separator or a decimal sign; use --decimal",
-            kind="decimal sign",
+            saved="its numbers can have a thousands separator or a decimal sign; use --decimal",
         )
     ]
 
@@ -112,22 +106,16 @@ def _noted(name: str, evidence: Signs, sign: str, because: str) -> list[Finding]
     read = number(text, sign)
     other = "." if sign == "," else ","
     value = f"{read.value:.15g}" if read else text
-    return [
-        Finding(
-            text=f"{text!r} in {name!r} is read as {value}, because {because}; --decimal {other} reads it otherwise",
-            saved=f"{name!r}: {sign!r} is taken for the decimal sign; --decimal {other} reads its numbers otherwise",
-            column=name,
-            kind="decimal sign",
-        )
-    ]
+    shown = f"{text!r} in {name!r} is read as {value}, because {because}; --decimal {other} reads it otherwise"
+    saved = f"{sign!r} is taken for the decimal sign; --decimal {other} reads its numbers otherwise"
+    return [_finding(name, shown, saved=saved, open=False)]
 
 
 def _mixed(name: str, one: Signs) -> Finding:
-    return Finding(
-        text=f"{one.comma!r} in {name!r} has a decimal comma and {one.point!r} a decimal point; use one sign in all "
-        "rows, or choose one with --decimal",
-        column=name,
-        open=True,
-        saved=f"{name!r}: it has decimal commas and decimal points; use one sign, or choose one with --decimal",
-        kind="decimal sign",
-    )
+    found = f"{one.comma!r} in {name!r} has a decimal comma and {one.point!r} a decimal point"
+    saved = "it has decimal commas and decimal points; use one sign, or choose one with --decimal"
+    return _finding(name, f"{found}; use one sign in all rows, or choose one with --decimal", saved=saved)
+
+
+def _finding(name: str, text: str, *, saved: str, open: bool = True) -> Finding:
+    return Finding(text=text, column=name, open=open, saved=f"{name!r}: {saved}", kind="decimal sign")

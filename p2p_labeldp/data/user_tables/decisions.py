@@ -19,13 +19,9 @@ Mask: TypeAlias = npt.NDArray[np.bool_]
 
 @dataclass(slots=True, kw_only=True)
 class Decision:
-    """Result of examining one column: its features, or the reason why it has none.
+    """Result of examining one column: its features, shape (n,) each, or the reason why it has none.
 
-    Args:
-        summary: The column as ``look`` shows it.
-        reading: Rules that convert the column to features; None if it is left out or a question is open.
-        features: The resulting features, shape (n,) each.
-        findings: Notes and questions for the user.
+    ``reading`` is None if the column is left out or a question is open.
     """
 
     summary: ColumnSummary
@@ -35,15 +31,10 @@ class Decision:
 
 
 class Column:
-    """One column under examination, with the user's options for it and its number of missing values.
+    """One column of ``rows`` under examination, with the user's options for it and its number of missing values.
 
-    Args:
-        name: Its name.
-        cells: Its cells.
-        rows: The table, for line numbers in messages.
-        decimal: The decimal sign of the column; empty if it differs from text to text.
-        choice: The user's ``--read`` options for it.
-        keep: Whether the user named it with ``--keep``.
+    ``decimal`` is its decimal sign; empty if that differs from text to text. ``choice`` has its ``--read`` options, and
+    ``keep`` says whether ``--keep`` names it.
     """
 
     def __init__(self, name: str, cells: Cells, rows: Rows, *, decimal: str, choice: ColumnChoice, keep: bool) -> None:

@@ -102,11 +102,7 @@ def diagnostics(
 ) -> list[str]:
     """Names single features that determine the label. Reads labels, so its lines are for the local screen only.
 
-    Args:
-        features: Feature matrix, shape (n, d).
-        names: Names of the features.
-        labels: Class index of each row, shape (n,).
-        remedy: What to do about such a feature, if the user cannot leave it out.
+    ``features`` has shape (n, d), and ``labels`` has the class index of each row. ``remedy`` is as for ``warnings``.
     """
     if len(labels) < _MIN_ROWS:
         return []

@@ -5,7 +5,7 @@ from __future__ import annotations
 import codecs
 import re
 
-from p2p_labeldp.data.user_tables.findings import FIELD
+from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_LINE = 8 << 20
@@ -23,14 +23,10 @@ _PRINTED = bytes({9, 10, 12, 13, *range(32, 256)})  # all bytes except control c
 
 
 def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
-    """Returns the name of the encoding, and a note if it is a guess.
+    """Returns the name of a whole file's encoding, and a note if it is a guess.
 
-    A byte order mark or a pattern of zero bytes decides. Without these, the first of UTF-8, Windows-1252 and Latin-1
-    that decodes all bytes is chosen.
-
-    Args:
-        data: The whole file.
-        given: The encoding that the user gives.
+    Unless the user has ``given`` one, a byte order mark or a pattern of zero bytes decides. Without these, the first of
+    UTF-8, Windows-1252 and Latin-1 that decodes all bytes is chosen.
 
     Raises:
         ConfigurationError: The file is not text, has an overlong line, or is not in the given encoding.
@@ -51,12 +47,11 @@ def encoding_of(data: bytes, given: str | None) -> tuple[str, list[str]]:
         candidates = ["utf-8", "cp1252", "latin-1"]
     name = next((name for name in candidates if _fits(data, name)), None)
     if name is None:
-        raise ConfigurationError("the file is not text; save the table as CSV (UTF-8) or as a workbook", field=FIELD)
-    guessed = name in ("cp1252", "latin-1")
-    if guessed:
-        _check_damage(data)
-    note = f"read as {name}, because the file is not UTF-8; if names look wrong, use --encoding"
-    return name, [note] if guessed else []
+        raise table_error("the file is not text; save the table as CSV (UTF-8) or as a workbook")
+    if name not in ("cp1252", "latin-1"):
+        return name, []
+    _check_damage(data)
+    return name, [f"read as {name}, because the file is not UTF-8; if names look wrong, use --encoding"]
 
 
 def _check_damage(data: bytes) -> None:
@@ -67,10 +62,9 @@ def _check_damage(data: bytes) -> None:
     try:
         data.decode()
     except UnicodeDecodeError as exc:
-        raise ConfigurationError(
+        raise table_error(
             f"line {data.count(10, 0, exc.start) + 1} has a byte that is not UTF-8, unlike the rest of the file; "
-            "correct the text there, or name the encoding with --encoding",
-            field=FIELD,
+            "correct the text there, or name the encoding with --encoding"
         ) from exc
 
 
@@ -100,7 +94,5 @@ def _fits(data: bytes, name: str) -> bool:
         except UnicodeError:
             return False
         if not last and "\n" not in text and "\r" not in text:
-            raise ConfigurationError(
-                f"a line is longer than {MAX_LINE >> 20} MiB; save the table with one line for each row", field=FIELD
-            )
+            raise table_error(f"a line is longer than {MAX_LINE >> 20} MiB; save the table with one line for each row")
     return True

@@ -14,31 +14,14 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables.category_columns import MAX_CATEGORIES, category_column
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_column, column_choices, columns_named
-from p2p_labeldp.data.user_tables.column_readings import MISSING, ColumnReading, Floats, is_missing
+from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, column_choices, columns_named
+from p2p_labeldp.data.user_tables.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
-from p2p_labeldp.data.user_tables.findings import FIELD, ColumnSummary, Finding, UnsettledTable, quoted
+from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
 from p2p_labeldp.data.user_tables.number_columns import number_column
-from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
-from p2p_labeldp.data.user_tables.records import MAX_FEATURES, check_features
+from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
-from p2p_labeldp.errors import ConfigurationError
-
-__all__ = [
-    "MAX_CATEGORIES",
-    "MAX_FEATURES",
-    "MAX_MISSING",
-    "MAX_NUMBER",
-    "MISSING",
-    "Choices",
-    "Features",
-    "Floats",
-    "check_column",
-    "examine",
-    "features",
-    "is_missing",
-]
 
 MAX_MISSING = 0.3
 _MOST_NAMED = 20  # columns that one question names
@@ -48,14 +31,9 @@ _MOST_NAMED = 20  # columns that one question names
 class Features:
     """Features that were derived from a table's columns, with notes on how each column was read.
 
-    Args:
-        names: Names of the features, length d.
-        columns: Their values, shape (n,) each.
-        source: Name of the table's column that each feature came from.
-        notes: Remarks for the user, one line each.
-        readings: Conversion rules for each column that is used.
-        summaries: Summary of each column except the label.
-        findings: The notes, and the questions that are open.
+    ``names``, ``columns`` (shape (n,) each) and ``source`` (the name of the table's column) have one item for each
+    feature. ``readings`` has one for each column that is used, and ``summaries`` one for each column except the label.
+    ``notes`` are the texts of those ``findings`` that are no questions.
     """
 
     names: list[str] = field(default_factory=list)
@@ -78,12 +56,7 @@ class Features:
 
 
 def features(rows: Rows, *, label: str, choices: Choices) -> Features:
-    """Converts all columns except the label to features.
-
-    Raises:
-        UnsettledTable: The table is ambiguous. The error lists all questions to the user.
-        ConfigurationError: ``choices`` names a column that does not exist, or no column can be a feature.
-    """
+    """Converts all columns except the label to features, as ``examine`` does. Questions raise ``UnsettledTable``."""
     found = examine(rows, label=label, choices=choices)
     if any(finding.open for finding in found.findings):
         raise UnsettledTable(found.findings)
@@ -121,7 +94,7 @@ def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
     found.notes = [finding.text for finding in found.findings if not finding.open]
     if not found.columns and not any(finding.open for finding in found.findings):
         other = f" other than {label!r}" if label else ""
-        raise ConfigurationError(f"no column{other} can be a feature; add a column whose values vary", field=FIELD)
+        raise table_error(f"no column{other} can be a feature; add a column whose values vary")
     return found
 
 

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import gzip
 import io
+import re
 import zipfile
 import zlib
 from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
-from p2p_labeldp.data.user_tables.findings import FIELD
+from p2p_labeldp.data.user_tables.findings import FIELD, table_error
 from p2p_labeldp.errors import ConfigurationError
 
 MAX_BYTES = 1 << 30
@@ -52,17 +53,15 @@ _NO_TABLE = {
     b"{\\rtf": "a text document; copy the table into a spreadsheet and save that",
 }
 _DAMAGED = "damaged: its end is missing, or bytes were changed; copy it again"
+_HIDDEN_FILE = re.compile(r"^__MACOSX|(^|/)\.")
 _TAGS = (b"<!doctype html", b"<html", b"<table")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Content:
-    """Unpacked content of a file, and its format.
+    """Unpacked content of a file. For an archive, ``name`` is that of the file in it.
 
-    Args:
-        kind: ``text``, ``workbook``, ``parquet``, ``feather``, ``spss``, ``stata``, ``sas`` or ``sas-transport``.
-        data: Its bytes.
-        name: Name of the file; for an archive, of the file in it.
+    ``kind`` is ``text``, ``workbook``, ``parquet``, ``feather``, ``spss``, ``stata``, ``sas`` or ``sas-transport``.
     """
 
     kind: str
@@ -71,14 +70,10 @@ class Content:
 
 
 def content(path: str | Path, *, member: str | None = None) -> Content:
-    """Reads a file into memory.
-
-    Args:
-        path: The file.
-        member: Name of the file to read from a zip archive; None if there is only one.
+    """Reads a file into memory. ``member`` names the file to read from a zip archive that has several.
 
     Raises:
-        ConfigurationError: The file cannot be read, is too large, or is not a table. The message says what to do.
+        ConfigurationError: The file cannot be read, is too large, or is not a table.
     """
     file = Path(path)
     try:
@@ -86,9 +81,9 @@ def content(path: str | Path, *, member: str | None = None) -> Content:
             raise _refused(path, "larger than 1 GiB; remove rows or columns from the file")
         data = file.read_bytes()
     except OSError as exc:
-        raise ConfigurationError(f"{str(path)!r} can't be read: {exc.strerror}", field=FIELD) from exc
+        raise table_error(f"{str(path)!r} can't be read: {exc.strerror}") from exc
     except ValueError as exc:  # a null character in the path
-        raise ConfigurationError(f"{str(path)!r} given; {exc}", field=FIELD) from exc
+        raise table_error(f"{str(path)!r} given; {exc}") from exc
     return _unpacked(data, file.name, member)
 
 
@@ -136,9 +131,7 @@ def _of_archive(data: bytes, name: str, member: str | None, depth: int) -> Conte
             raise _refused(name, "an Apple Numbers document; in Numbers: File, Export To, Excel")
         if any(file.startswith(("word/", "ppt/")) for file in names):
             raise _refused(name, "a text document; copy the table into a spreadsheet and save that")
-        tables = [
-            file for file in files if not file.filename.startswith("__MACOSX") and "/." not in f"/{file.filename}"
-        ]
+        tables = [file for file in files if not _HIDDEN_FILE.search(file.filename)]
         chosen = [file for file in tables if member in (None, file.filename, Path(file.filename).name)]
         if len(chosen) != 1:
             listed = ", ".join(repr(file.filename) for file in tables[:10]) or "nothing"
@@ -174,4 +167,4 @@ def _check_size(unpacked: int, packed: int, name: str) -> None:
 
 
 def _refused(path: str | Path, what: str) -> ConfigurationError:
-    return ConfigurationError(f"{str(path)!r} is {what}", field=FIELD)
+    return table_error(f"{str(path)!r} is {what}")

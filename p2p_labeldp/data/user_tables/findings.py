@@ -40,6 +40,11 @@ class Finding:
     kind: str = ""
 
 
+def table_error(text: str) -> ConfigurationError:
+    """Returns the error for a table that cannot be used. ``text`` gives the cause and the remedy."""
+    return ConfigurationError(text, field=FIELD)
+
+
 def without_options(text: str) -> str:
     """Removes the end of a note that suggests options, for a command or function that does not have them."""
     return re.sub(r"(?:; | \(| Then )[^;(?]*?--(?:read|keep|leave-out)\b.*", "", text)
@@ -52,16 +57,10 @@ def saved_notes(findings: Iterable[Finding]) -> tuple[str, ...]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ColumnSummary:
-    """How one column of a table is read.
+    """How one column of a table is read. ``kind`` is ``number``, ``category``, ``label`` or ``left out``.
 
-    Args:
-        name: Name of the column.
-        kind: ``number``, ``category``, ``label`` or ``left out``.
-        categories: Distinct texts of a categorical column or of the label column.
-        minimum: Smallest value of a numeric column.
-        maximum: Largest value of a numeric column.
-        missing: Number of rows without a value.
-        why: The reason for which a column is left out.
+    Categories and the label have ``categories``, numbers have ``minimum`` and ``maximum``, and a column that is left
+    out has a reason in ``why``. ``missing`` is the number of rows without a value.
     """
 
     name: str
@@ -96,22 +95,16 @@ class ColumnSummary:
 
 
 class UnsettledTable(ConfigurationError):
-    """The table cannot be used until the user answers questions about it. The message lists all questions.
-
-    Args:
-        findings: All notes and questions. At least one is an open question.
-    """
+    """The table cannot be used until the user answers the open questions among ``findings``. The message lists all."""
 
     def __init__(self, findings: Iterable[Finding]) -> None:
         self.findings = tuple(findings)
         self.questions = tuple(finding for finding in self.findings if finding.open)
-        texts = [finding.text for finding in self.questions]
-        if len(texts) == 1:
-            super().__init__(texts[0], field=self.questions[0].field)
-            return
-        super().__init__(
-            f"{len(texts)} questions: {'; '.join(f'({i}) {text}' for i, text in enumerate(texts, 1))}", field=FIELD
-        )
+        if len(self.questions) == 1:
+            super().__init__(self.questions[0].text, field=self.questions[0].field)
+        else:
+            listed = "; ".join(f"({i}) {question.text}" for i, question in enumerate(self.questions, 1))
+            super().__init__(f"{len(self.questions)} questions: {listed}", field=FIELD)
 
     @property
     def answers(self) -> str:

@@ -40,15 +40,10 @@ class Hidden:
 
 
 def hidden_in(data: bytes, sheet: str, *, height: int, width: int) -> Hidden | None:
-    """Returns what a sheet hides by hand, by a filter or by a size of 0. Returns None if that cannot be known.
+    """Returns what a sheet of a workbook hides by hand, by a filter or by a size of 0. None if that cannot be known.
 
     It is not known for the binary formats .xls and .xlsb, and for faulty XML, from which the cells can still be read.
-
-    Args:
-        data: The workbook.
-        sheet: Name of the sheet.
-        height: Number of its last row with a cell.
-        width: Number of its last column with a cell.
+    ``height`` and ``width`` are the numbers of the sheet's last row and column with a cell.
     """
     if not data.startswith(b"PK"):
         return None

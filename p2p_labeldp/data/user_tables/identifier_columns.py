@@ -36,12 +36,9 @@ def is_numbered(name: str) -> bool:
 
 
 def is_identifier(name: str, values: npt.NDArray[np.float64], *, rows: int) -> bool:
-    """Returns whether a numeric column is an identifier, judged by its name and its values.
+    """Returns whether a numeric column of a table with so many ``rows`` is an identifier, by its name and values.
 
-    Args:
-        name: Name of the column.
-        values: The column's values without the missing ones: finite, and at least one. Repeated values do not matter.
-        rows: Number of rows in the table.
+    ``values`` are finite, and at least one. Repeated values do not matter.
     """
     values = np.unique(values)
     distinct = len(values)

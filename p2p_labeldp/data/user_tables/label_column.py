@@ -15,19 +15,12 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.labels import MAX_CLASSES, LabelSpace
+from p2p_labeldp.data.user_tables import spellings
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.choices import ColumnChoice
 from p2p_labeldp.data.user_tables.column_readings import MISSING
 from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, quoted, saved_notes, short
-from p2p_labeldp.data.user_tables.spellings import (
-    abbreviated,
-    folded,
-    is_slip,
-    merged,
-    mistyped,
-    normalised,
-    plain_number,
-)
+from p2p_labeldp.data.user_tables.spellings import folded, normalised
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 MAX_MISSING = 0.3
@@ -42,11 +35,8 @@ UNLABELLED = MISSING - {"-", "--", "."}
 class Labels:
     """Classes and labels that were read from the label column.
 
-    Args:
-        indices: Index of each row's class, shape (n,); -1 where there is no label.
-        space: The classes; None if a question about them is open.
-        missing: Number of rows without a label.
-        findings: Notes and questions for the user.
+    ``indices`` has the index of each row's class, shape (n,), and -1 for the ``missing`` rows without a label.
+    ``space`` is None if a question about the classes is open.
     """
 
     indices: npt.NDArray[np.int64]
@@ -58,11 +48,7 @@ class Labels:
 def labels(
     cells: Sequence[str], *, name: str, classes: tuple[str, ...] | None
 ) -> tuple[npt.NDArray[np.int64], LabelSpace, list[str]]:
-    """Reads a label column. Returns each row's class index (-1 without a label), the classes, and notes.
-
-    Raises:
-        ConfigurationError: The classes are ambiguous. The message says what to do.
-    """
+    """Returns each row's class index (-1 without a label), the classes, and notes. Questions raise an error."""
     found = examine(cells, name=name, classes=classes)
     if found.space is None:
         raise UnsettledTable(found.findings)
@@ -79,12 +65,7 @@ def examine(
 ) -> Labels:
     """Reads a label column. Open questions are returned as findings and raise no error.
 
-    Args:
-        column: The cells.
-        name: Name of the column.
-        classes: The classes that the user gives.
-        choice: The user's replacements for particular cell texts.
-        place: Returns the location of a row, for messages.
+    ``classes`` and ``choice`` are the user's options. ``place`` returns the location of a row, for messages.
 
     Raises:
         ConfigurationError: The column is not a label, or ``classes`` are impossible.
@@ -92,9 +73,9 @@ def examine(
     cells = column if isinstance(column, Cells) else Cells.of(column)
     replacements = choice.texts if choice else {}
     meant = [replacements.get(text, text) for text in cells.texts]
-    counts: dict[str, int] = {}
+    counts: Counter[str] = Counter()
     for text, rows in sorted(zip(meant, cells.counts().tolist(), strict=True)):
-        counts[text] = counts.get(text, 0) + rows
+        counts[text] += rows
     unlabelled = UNLABELLED - {folded(given) for given in classes or () if given}
     gaps = [text for text in counts if text.lower() in unlabelled]
     missing = sum(map(counts.pop, gaps))
@@ -109,9 +90,8 @@ def examine(
     findings = []
     if missing:
         subject, verb = ("1 row", "takes") if missing == 1 else (f"{missing} rows", "take")
-        findings.append(
-            Finding(text=f"{subject} without a label in {name!r} {verb} no part", column=name, kind="no label")
-        )
+        text = f"{subject} without a label in {name!r} {verb} no part"
+        findings.append(Finding(text=text, column=name, kind="no label"))
     if word := next(filter(str.isalpha, gaps), None):
         text = f"{word!r} in {name!r} is read as no label, and it is public who has none; if it is a class, name all"
         findings.append(questions.note("no label", f"{text} classes with --classes"))
@@ -131,21 +111,19 @@ def examine(
     return Labels(indices=indices, space=None if unknown else space, missing=missing, findings=findings)
 
 
+@dataclass(frozen=True, slots=True)
 class _Questions:
-    """Creates the notes and questions about a label column."""
+    """Creates the notes and questions about a label column. ``meant`` has its texts after the ``replacements``."""
 
-    def __init__(
-        self, name: str, cells: Cells, meant: list[str], place: Callable[[int], str], said: dict[str, str]
-    ) -> None:
-        self.name, self._cells, self._meant, self._place, self._replacements = name, cells, meant, place, said
-
-    def settled(self, text: str) -> bool:
-        """Returns whether the user has given a ``--read`` option for this text."""
-        return text in self._replacements
+    name: str
+    cells: Cells
+    meant: list[str]
+    place_of_row: Callable[[int], str]
+    replacements: dict[str, str]
 
     def place(self, text: str) -> str:
         """Returns the location, such as "line 7", of the first cell with this text."""
-        return self._place(int(np.argmax(self._cells.codes == self._meant.index(text))))
+        return self.place_of_row(int(np.argmax(self.cells.codes == self.meant.index(text))))
 
     def read(self, text: str, reading: str) -> tuple[str, str]:
         """Returns the ``--read`` arguments that replace ``text`` by ``reading``."""
@@ -171,7 +149,8 @@ class _Questions:
         answer = self.read(text, meant)
         often = f"once, in {self.place(text)}" if rows == 1 else f"in {rows} rows, first in {self.place(text)}"
         options = f"{quoted(answer)}, or {quoted(self.read(text, text))} if it is a class"
-        sure = is_slip(text, meant) or abbreviated([text, meant])  # otherwise only the user can answer
+        # Only the user can answer for other pairs.
+        sure = spellings.is_slip(text, meant) or spellings.abbreviated([text, meant])
         asked = f"label {text!r} occurs {often}; did you mean {meant!r}? Then {options}"
         return self.note("typing error", asked, *(answer if sure else ()), open=True)
 
@@ -194,8 +173,8 @@ def _given(classes: tuple[str, ...]) -> LabelSpace:
 def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | None, list[Finding]]:
     """Derives the classes from the labels. Returns the classes (None if ambiguous), and notes and questions."""
     name, rows = questions.name, sum(counts.values())
-    numeric = all(plain_number(text) is not None for text in counts)
-    same, ambiguous = ({}, []) if numeric else merged(counts)
+    numeric = all(spellings.plain_number(text) is not None for text in counts)
+    same, ambiguous = ({}, []) if numeric else spellings.merged(counts)
     classes = _ordered(counts) if numeric else tuple(sorted(text for text in counts if text not in same))
     if len(classes) == 1:
         raise ConfigurationError(
@@ -207,7 +186,7 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
             f" high), or name up to {MAX_CLASSES} with --classes",
             field=FIELD,
         )
-    words = abbreviated(classes)
+    words = spellings.abbreviated(classes)
     findings = [questions.one_or_two(text, other) for text, other in ambiguous if text not in words]
     findings += [questions.note("spelling", f"label {text!r} is read as {meant!r}") for text, meant in same.items()]
     if numeric:
@@ -216,10 +195,9 @@ def _read(counts: dict[str, int], questions: _Questions) -> tuple[LabelSpace | N
     by_class: Counter[str] = Counter()
     for text in sorted(counts):
         by_class[same.get(text, text)] += counts[text]
-    typos = {} if numeric else {**dict(mistyped(by_class)), **words}
-    findings += [
-        questions.mistyped(text, meant, by_class[text]) for text, meant in typos.items() if not questions.settled(text)
-    ]
+    typos = {} if numeric else {**dict(spellings.mistyped(by_class)), **words}
+    unsettled = [text for text in typos if text not in questions.replacements]
+    findings += [questions.mistyped(text, typos[text], by_class[text]) for text in unsettled]
     if len(classes) - len(typos) > 2:
         findings += [questions.rare(one, rows) for one, rows in by_class.items() if rows < FEW and one not in typos]
     if any(finding.open for finding in findings):

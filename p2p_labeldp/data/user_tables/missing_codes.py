@@ -17,11 +17,7 @@ MIN_VALUES = 5  # with fewer other values, the column itself probably consists o
 
 
 def missing_codes(values: Floats) -> list[float]:
-    """Returns the values that look like codes for a missing number, such as 999.
-
-    Args:
-        values: The different values of a column, finite.
-    """
+    """Returns those of the finite values of a column that look like codes for a missing number, such as 999."""
     values = np.unique(values)
     found: list[float] = []
     for code in _CODES[np.searchsorted(values, _CODES) < np.searchsorted(values, _CODES, "right")].tolist():

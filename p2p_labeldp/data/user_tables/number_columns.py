@@ -19,7 +19,6 @@ from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import Finding, quoted
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
 from p2p_labeldp.data.user_tables.missing_codes import missing_codes
-from p2p_labeldp.data.user_tables.number_formats import SAME_UNIT as SAME_UNIT
 from p2p_labeldp.data.user_tables.number_formats import Number, number, unit_of
 from p2p_labeldp.errors import ConfigurationError
 
@@ -40,13 +39,10 @@ def number_column(column: Column) -> Decision | None:
     unusual = _unusual(column, reading, values)
     if column.choice.kind != "number" and not _is_numeric(column, values, unusual):
         return None
-    words = [code for code, form in unusual.items() if form is None]
-    if words:
+    if words := [code for code, form in unusual.items() if form is None]:
         return _question(column, words)
-    if column.choice.kind != "number" and column.cells.typed is None:
-        decision = _codes(column)
-        if decision is not None:
-            return decision
+    if column.choice.kind != "number" and column.cells.typed is None and (decision := _codes(column)):
+        return decision
     return _numbers(column, reading, values, unusual, labelled)
 
 
@@ -195,8 +191,7 @@ def _codes(column: Column) -> Decision | None:
 
     With more than ``MAX_CODES`` distinct texts, codes like 0100 count as numeric, and codes like 1E2 are left out.
     """
-    texts = column.cells.texts
-    found = _CODE.findall("\n".join(texts))
+    found = _CODE.findall("\n".join(column.cells.texts))
     if not found:
         return None
     if int(column.present.sum()) <= MAX_CODES:
@@ -206,9 +201,8 @@ def _codes(column: Column) -> Decision | None:
         decision.findings.append(column.note(text, saved=f"its codes are read as names; {hint}", kind="codes"))
         return decision
     if any(code[0] != "0" for code in found):
-        return column.left_out(
-            "codes with an E between digits", hint=f" ({column.say_read('number')} if it is a number)"
-        )
+        hint = f" ({column.say_read('number')} if it is a number)"
+        return column.left_out("codes with an E between digits", hint=hint)
     return None
 
 
@@ -227,9 +221,12 @@ def _units(column: Column, reading: NumberColumn, values: Floats, unusual: _Form
     if reading.range and reading.range[1] > 1 and unit_of(reading.unit or "") == "%":
         bare = np.isfinite(values)
         bare[list(unusual)] = False
-        if bare.any() and 0 < values[bare].max() <= 1:
-            doubt = "it is in percent, but its numbers without % are at most 1; if they are fractions, multiply by 100"
-            notes.append(column.note(f"{name!r}: {doubt}: {column.places(bare)}", saved=doubt, kind="fractions"))
+        small = bare & (values > 0) & (values <= 1)
+        # Beside larger numbers without %, a small one is doubtful only if it is far below all others.
+        others = values[np.isfinite(values) & (values > 0) & ~small]
+        if small.any() and (values[bare].max() <= 1 or others.min() > 10 * values[small].max()):
+            doubt = "it is in percent, but has numbers up to 1 without %; if they are fractions, multiply by 100"
+            notes.append(column.note(f"{name!r}: {doubt}: {column.places(small)}", saved=doubt, kind="fractions"))
     return notes
 
 
@@ -239,14 +236,9 @@ def _limits(column: Column, values: Floats, unusual: _Forms) -> list[Finding]:
         return []
     text = column.cells.texts[codes[0]]
     more = "" if len(codes) == 1 else f", and {len(codes) - 1} other text{'s' * (len(codes) > 2)} alike"
-    return [
-        column.note(
-            f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more};"
-            f" {column.say_read(f'{text}=')} reads it as missing",
-            saved=f"a limit or estimate is read as its number in {column.how_often(codes)}",
-            kind="limit",
-        )
-    ]
+    found = f"{column.name!r}: {text!r} in {column.how_often([codes[0]])} is read as {values[codes[0]]:.15g}{more}"
+    saved = f"a limit or estimate is read as its number in {column.how_often(codes)}"
+    return [column.note(f"{found}; {column.say_read(f'{text}=')} reads it as missing", saved=saved, kind="limit")]
 
 
 def _dates(column: Column, values: Floats) -> list[Finding]:
@@ -255,13 +247,9 @@ def _dates(column: Column, values: Floats) -> list[Finding]:
     if not (DATES[0] <= first < last <= DATES[1] and last - first <= MAX_DAYS and (values % 1 == 0).all()):
         return []
     days = [datetime.date(1899, 12, 30) + datetime.timedelta(days=day) for day in (first, last)]
-    return [
-        column.note(
-            f"{column.name!r}: {first:.0f} to {last:.0f} can be dates of a spreadsheet, {days[0]} to {days[1]}; they"
-            f" are read as a number of days; {quoted(['--leave-out', column.name])} removes them",
-            kind="dates",
-        )
-    ]
+    found = f"{column.name!r}: {first:.0f} to {last:.0f} can be dates of a spreadsheet, {days[0]} to {days[1]}"
+    remedy = f"{quoted(['--leave-out', column.name])} removes them"
+    return [column.note(f"{found}; they are read as a number of days; {remedy}", kind="dates")]
 
 
 def _missing_codes(column: Column, reading: NumberColumn, values: Floats) -> list[Finding]:

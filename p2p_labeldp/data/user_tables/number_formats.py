@@ -48,13 +48,7 @@ SAME_UNIT = {name: group.split()[0] for group in _SAME_UNITS.split(",") for name
 
 @dataclass(frozen=True, slots=True)
 class Number:
-    """A text that was read as a number.
-
-    Args:
-        value: The number.
-        limit: The sign of a bound or estimate, such as ``<``; empty if there is none.
-        unit: Unit or currency; empty if there is none.
-    """
+    """A text that was read as a number. It can have the sign of a bound or estimate (``<``), and a unit or currency."""
 
     value: float
     limit: str = ""
@@ -64,9 +58,7 @@ class Number:
 def number(text: str, decimal: str) -> Number | None:
     """Parses a number such as "1,005.5", "12 kg" or "<0.3". Returns None if it is not a finite number.
 
-    Args:
-        text: Text of a cell.
-        decimal: The decimal sign, ``.`` or ``,``; empty to infer it from ``text``.
+    ``decimal`` is the decimal sign, ``.`` or ``,``; empty to infer it from ``text``.
     """
     found = _parts(text)
     if found is None:
@@ -161,19 +153,16 @@ def _adds_nothing(text: str, sign: str, either: str | None) -> bool:
 
 
 def _add_evidence(text: str, seen: Signs) -> None:
-    if _EITHER.fullmatch(text):
-        digits, exponent = text, None
-    else:
-        found = _parts(text)
-        if found is None:
+    digits, exponent = text, None
+    if not _EITHER.fullmatch(text):
+        if (found := _parts(text)) is None:
             return
         digits, exponent = found["digits"], found["exponent"]
     either = None if exponent else _EITHER.fullmatch(digits)
-    if either:
-        if either[1] == ",":
-            seen.either_comma = seen.either_comma or text
-        else:
-            seen.either_point = seen.either_point or text
+    if either and either[1] == ",":
+        seen.either_comma = seen.either_comma or text
+    elif either:
+        seen.either_point = seen.either_point or text
     elif _value(digits, ".", "") is None:
         if _value(digits, ",", "") is not None:
             seen.comma = seen.comma or text

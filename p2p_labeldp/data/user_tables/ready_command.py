@@ -30,13 +30,8 @@ def answered(choices: Choices, findings: Sequence[Finding]) -> Choices:
 def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]) -> tuple[Look, Choices]:
     """Examines a table repeatedly, each time with the options that the last pass suggested, until none is new.
 
-    Args:
-        first: Result of examining the table with ``choices``.
-        choices: The user's options.
-        look_again: Looks at the same table with other choices.
-
-    Returns:
-        The result of the last examination, and the options used for it. Questions without an answer stay open.
+    ``first`` is the result for the user's ``choices``. Returns the last result and its options. Questions without an
+    answer stay open.
     """
     found = first
     for _ in range(ROUNDS):
@@ -50,8 +45,7 @@ def settled(first: Look, choices: Choices, look_again: Callable[[Choices], Look]
 def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
     """Extends the examination of a table (``first``) by the notes and questions that its answers would bring up.
 
-    Returns:
-        The extended result, and options that answer all questions (None if a question has no suggested answer).
+    Also returns options that answer all questions; None if a question has no suggested answer.
     """
     findings = dict.fromkeys(first.findings)
 
@@ -76,19 +70,17 @@ def previewed(first: Look, choices: Choices) -> tuple[Look, Choices | None]:
 def ready_command(path: str, label: str, choices: Choices, *, epsilon: float = 1.0) -> str:
     """Returns the ``run`` command for this table, quoted for a shell."""
     arguments = ["p2p-labeldp", "run", f"./{path}" if path.startswith("-") else path, "--label", label]
-    if choices.classes is not None:
-        arguments += ["--classes", ",".join(choices.classes)]
-    for option, value in (
+    given = [
+        ("--classes", None if choices.classes is None else ",".join(choices.classes)),
         ("--sheet", choices.sheet),
         ("--encoding", choices.encoding),
         ("--separator", "tab" if choices.separator == "\t" else choices.separator),
         ("--decimal", choices.decimal),
-    ):
-        if value is not None:
-            arguments += [option, value]
-    for option, values in (("--leave-out", choices.leave_out), ("--keep", choices.keep), ("--read", choices.read)):
-        for value in values:
-            arguments += [option, value]
+        *(("--leave-out", name) for name in choices.leave_out),
+        *(("--keep", name) for name in choices.keep),
+        *(("--read", entry) for entry in choices.read),
+    ]
+    arguments += [word for option, value in given if value is not None for word in (option, value)]
     arguments += ["--epsilon", f"{epsilon:g}", "--engine", "population", "--out", _free_directory(path)]
     return quoted(arguments)
 

@@ -10,8 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, Encoder
-from p2p_labeldp.data.user_tables.findings import FIELD
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.data.user_tables.findings import table_error
 
 MAX_CELLS = 60_000_000
 """Maximum of rows times columns or features. Reading 40 million cells takes 1.6 GB, a run as much again."""
@@ -28,12 +27,9 @@ Part: TypeAlias = tuple[Sequence[Record], npt.NDArray[np.int64]]
 
 @dataclass(slots=True, kw_only=True)
 class Records:
-    """All records of a file as columns.
+    """All records of a file as columns, with the line on which each row ends, shape (n,).
 
-    Args:
-        columns: One for each field of a record.
-        lines: Line on which each row ends, shape (n,).
-        ragged: Records with too few or too many fields, and their line numbers. They are left out of ``columns``.
+    ``ragged`` has the records with too few or too many fields, and their lines. They are not in ``columns``.
     """
 
     columns: list[Cells]
@@ -42,17 +38,9 @@ class Records:
 
 
 def collected(parts: Iterable[Part], width: int) -> Records:
-    """Collects batches of records into columns. Small batches are fast, because they fit into the CPU cache.
-
-    Args:
-        parts: Records in the order of the file.
-        width: Number of fields that a record should have.
-
-    Raises:
-        ConfigurationError: There are more than ``MAX_CELLS`` cells.
-    """
+    """Collects batches of records of ``width`` fields into columns. Small batches are fast: they fit the CPU cache."""
     encoders = [Encoder() for _ in range(width)]
-    lines: list[npt.NDArray[np.int64]] = []
+    lines: list[npt.NDArray[np.int64]] = [np.zeros(0, dtype=np.int64)]
     ragged: list[tuple[int, Record]] = []
     rows = 0
     for records, ends in parts:
@@ -65,23 +53,18 @@ def collected(parts: Iterable[Part], width: int) -> Records:
         lines.append(ends)
         rows += len(records)
         check_size(rows, width)
-    return Records(
-        columns=[encoder.cells() for encoder in encoders],
-        lines=np.concatenate(lines) if lines else np.zeros(0, dtype=np.int64),
-        ragged=ragged,
-    )
+    return Records(columns=[encoder.cells() for encoder in encoders], lines=np.concatenate(lines), ragged=ragged)
 
 
 def check_size(rows: int, columns: int) -> None:
     """Refuses a table that would need too much memory or time."""
     if columns > MAX_COLUMNS:
-        raise ConfigurationError(f"{columns:,} columns; the maximum is {MAX_COLUMNS:,}; remove some", field=FIELD)
+        raise table_error(f"{columns:,} columns; the maximum is {MAX_COLUMNS:,}; remove some")
     possible = min(MAX_ROWS, MAX_CELLS // max(1, columns))
     if rows > possible:
-        raise ConfigurationError(
+        raise table_error(
             f"{rows:,} rows of {columns} columns; the maximum for so many columns is {possible:,} rows; take a random "
-            "sample of the rows, or remove columns from the file",
-            field=FIELD,
+            "sample of the rows, or remove columns from the file"
         )
 
 
@@ -89,7 +72,7 @@ def check_features(rows: int, features: int, remedy: str) -> None:
     """Refuses a matrix of features that would need too much memory."""
     if features > (possible := min(MAX_FEATURES, MAX_CELLS // max(1, rows))):
         problem = f"more than {possible:,} features, the maximum for {rows:,} rows (each category is a feature)"
-        raise ConfigurationError(f"{problem}; {remedy}", field=FIELD)
+        raise table_error(f"{problem}; {remedy}")
 
 
 def _regular(

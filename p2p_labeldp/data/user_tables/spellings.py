@@ -42,14 +42,10 @@ def normalised(text: str) -> str:
 
 
 def merged(counts: Mapping[str, int]) -> tuple[dict[str, str], list[tuple[str, str]]]:
-    """Finds texts that differ only in case, spaces or a final full stop, such as "Yes" and "yes.".
+    """Finds texts that differ only in case, spaces or a final full stop, given the number of rows of each text.
 
-    Args:
-        counts: Number of rows of each text.
-
-    Returns:
-        A map from each rarer spelling to the most frequent one, and a list of ambiguous pairs. A pair is ambiguous if
-        case can matter, as in the genotypes AA, Aa and aa.
+    Returns a map from each rarer spelling to the most frequent one, and a list of ambiguous pairs. A pair is ambiguous
+    if case can matter, as in the genotypes AA, Aa and aa.
     """
     groups: defaultdict[str, list[str]] = defaultdict(list)
     for text in sorted(counts):
@@ -106,9 +102,7 @@ def _one_letter_apart(one: str, other: str) -> bool:
     short, long = sorted((one, other), key=len)
     if len(long) - len(short) > 1:
         return False
-    start = 0
-    while start < len(short) and short[start] == long[start]:
-        start += 1
+    start = next((i for i in range(len(short)) if short[i] != long[i]), len(short))
     if len(short) < len(long):
         return short[start:] == long[start + 1 :] and long[start].isalpha()
     rest = short[start + 1 :] == long[start + 1 :]

@@ -13,7 +13,7 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables.cells import Cells, Encoder, cleaned
 from p2p_labeldp.data.user_tables.file_kinds import Content
-from p2p_labeldp.data.user_tables.findings import FIELD
+from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.records import check_size
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_layout import unique
@@ -26,16 +26,12 @@ _Column: TypeAlias = tuple[str, Cells | str, dict[str, float]]
 
 
 def read_statistics_file(content: Content) -> Rows:
-    """Reads an SPSS, Stata, SAS, Parquet or Feather file. Value labels, such as 1 = male, are applied.
-
-    Raises:
-        ConfigurationError: The file is damaged or too large, or the library for its kind is not installed.
-    """
+    """Reads an SPSS, Stata, SAS, Parquet or Feather file. Value labels, such as 1 = male, are applied."""
     found = _of_arrow(content) if content.kind in ("parquet", "feather") else _of_statistics(content)
     left_out = [f"left out {name!r}: {cells}" for name, cells, _ in found if isinstance(cells, str)]
     columns = [cells for _, cells, _ in found if isinstance(cells, Cells)]
     if not columns or not len(columns[0]):
-        raise ConfigurationError("the file has no rows of single values; each person needs one row", field=FIELD)
+        raise table_error("the file has no rows of single values; each person needs one row")
     used = [(" ".join(str(name).split()), labels) for name, cells, labels in found if isinstance(cells, Cells)]
     names, notes = unique([name for name, _ in used])
     value_labels = {name: labels for name, (_, labels) in zip(names, used, strict=True) if labels}
@@ -93,9 +89,8 @@ def _of_statistics(content: Content) -> list[_Column]:
                 values, about = read(str(path))
             except OverflowError:
                 values, about = read(str(path), disable_datetime_conversion=True)
-                dates = [
-                    name for name, form in about.original_variable_types.items() if _DATE_FORMAT.search(form or "")
-                ]
+                forms = about.original_variable_types
+                dates = [name for name, form in forms.items() if _DATE_FORMAT.search(form or "")]
         except (pyreadstat.ReadstatError, pyreadstat.PyreadstatError, ValueError) as exc:
             raise _damaged(content) from exc
     found: list[_Column] = [(name, "it holds dates, and a date of the file is out of range", {}) for name in dates]
@@ -111,11 +106,10 @@ def _of_statistics(content: Content) -> list[_Column]:
 
 
 def _missing(extra: str, what: str) -> ConfigurationError:
-    return ConfigurationError(
-        f"{what} needs a library: pip install 'p2p-labeldp[{extra}]'; or save the table as CSV or as an Excel workbook",
-        field=FIELD,
+    return table_error(
+        f"{what} needs a library: pip install 'p2p-labeldp[{extra}]'; or save the table as CSV or as an Excel workbook"
     )
 
 
 def _damaged(content: Content) -> ConfigurationError:
-    return ConfigurationError(f"{content.name!r} is damaged; export it again, or save the table as CSV", field=FIELD)
+    return table_error(f"{content.name!r} is damaged; export it again, or save the table as CSV")

@@ -16,13 +16,20 @@ from p2p_labeldp.data.datasets.split import Split, check_test_share
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.data.user_tables import disclosure_warnings, feature_columns, label_column, table_files
 from p2p_labeldp.data.user_tables.cells import Cells
-from p2p_labeldp.data.user_tables.choices import Choices, ColumnChoice, check_column, chosen_rows, column_choices
-from p2p_labeldp.data.user_tables.column_readings import TableReading
-from p2p_labeldp.data.user_tables.findings import FIELD, ColumnSummary, Finding, UnsettledTable, saved_notes
+from p2p_labeldp.data.user_tables.choices import READ, Choices, check_column, chosen_rows, column_choices
+from p2p_labeldp.data.user_tables.findings import (
+    FIELD,
+    ColumnSummary,
+    Finding,
+    UnsettledTable,
+    saved_notes,
+    table_error,
+)
 from p2p_labeldp.data.user_tables.number_formats import MAX_NUMBER
 from p2p_labeldp.data.user_tables.rows import Rows
 from p2p_labeldp.data.user_tables.table_layout import unique
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.data.user_tables.table_reading import TableReading
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.randomness import Stream
 
 NAME = "own data"
@@ -65,10 +72,7 @@ class UserTable:
         """Splits the table into held-out rows and one training row per peer. The shuffle depends only on the seed.
 
         ``rows`` gives the indices of all rows in their order before the shuffle. Default: the table's own order, which
-        the split then shows to anyone who knows the seed.
-
-        Raises:
-            ConfigurationError: ``test_share`` is out of range, or the table has too few rows.
+        the split then shows to anyone who knows the seed. Too few rows raise ``ConfigurationError``.
         """
         check_test_share(test_share)
         random = np.random.RandomState(randomness.generator_seed(randomness.check_seed(seed), Stream.DATA, 0))
@@ -131,7 +135,10 @@ def load(path: str | Path, *, label: str, choices: Choices | None = None) -> Use
         UnsettledTable: The table is ambiguous. The error lists all questions to the user.
         ConfigurationError: The file cannot be read, or a named column does not exist.
     """
-    found = look(path, label=label, choices=choices)
+    return _settled(look(path, label=label, choices=choices))
+
+
+def _settled(found: Look) -> UserTable:
     if found.table is None:
         raise UnsettledTable(found.findings)
     return found.table
@@ -140,13 +147,7 @@ def load(path: str | Path, *, label: str, choices: Choices | None = None) -> Use
 def look(path: str | Path, *, label: str | None = None, choices: Choices | None = None) -> Look:
     """Examines a table file and reports how each column is read. Ambiguities become questions, not errors.
 
-    Args:
-        path: The file.
-        label: Name of the column whose values are protected; None if it is not chosen yet.
-        choices: The user's options for reading the table.
-
-    Raises:
-        ConfigurationError: The file cannot be read, or a named column does not exist.
+    The arguments and the other errors are those of ``load``. ``label`` is None if it is not chosen yet.
     """
     options = choices or Choices()
     return look_at(table_files.read(path, choices=options, label=label), label=label, choices=options)
@@ -156,7 +157,7 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
     """Examines a table that is already in memory; see ``look``."""
     chosen, hidden = chosen_rows(rows, choices)
     if len(chosen) == 1:
-        raise ConfigurationError(f"the table has 1 row; {MIN_ROWS} or more are needed", field=FIELD)
+        raise table_error(f"the table has 1 row; {MIN_ROWS} or more are needed")
     notes = [*(Finding(text=note, saved=_LAYOUT, kind="layout") for note in rows.notes), *hidden]
     if label is None:
         found = feature_columns.examine(chosen, label="", choices=choices)
@@ -168,23 +169,21 @@ def look_at(rows: Rows, *, label: str | None, choices: Choices) -> Look:
 
 def _examine(rows: Rows, cells: Cells, *, label: str, choices: Choices, notes: Sequence[Finding] = ()) -> Look:
     """Reads the labels and the features, and adds their notes and questions to the ``notes`` on the file."""
-    options = column_choices(choices.read, rows).get(label, ColumnChoice())
+    options = column_choices(choices.read, rows).get(label)
     about_labels = label_column.examine(cells, name=label, classes=choices.classes, choice=options, place=rows.place)
     found = feature_columns.examine(rows, label=label, choices=choices)
     has_label = about_labels.indices >= 0
     labelled = int(has_label.sum())
     space = about_labels.space
     if space is not None and labelled < MIN_ROWS:
-        raise ConfigurationError(
+        raise table_error(
             f"{labelled} row{'s' if labelled > 1 else ''} with a label; {MIN_ROWS} or more are needed, and a useful "
-            "model needs several hundred",
-            field=FIELD,
+            "model needs several hundred"
         )
     findings = [*notes, *about_labels.findings, *found.findings]
     if found.columns:
-        findings += [
-            Finding(text=text, kind="disclosure") for text in disclosure_warnings.warnings(rows, found, label=label)
-        ]
+        warnings = disclosure_warnings.warnings(rows, found, label=label)
+        findings += [Finding(text=text, kind="disclosure") for text in warnings]
     summary = ColumnSummary(
         name=label, kind="label", categories=space.classes if space else None, missing=about_labels.missing
     )
@@ -232,21 +231,14 @@ def from_arrays(features: npt.ArrayLike, labels: npt.ArrayLike, *, classes: tupl
     shape = table.shape if rows is None else (len(features), len(rows.names))  # type: ignore[arg-type]  # a frame
     if len(shape) != 2 or 0 in shape or shape[0] != len(cells):
         raise ConfigurationError(f"shapes {shape} and ({len(cells)},) given; (n, d) and (n,) are needed", field="X, y")
-    try:
+    with renaming_field({FIELD: "X", READ: "X", label_column.FIELD: "y", label_column.CLASSES: "y"}):
         if rows is not None:
             kinds = zip(rows.names, getattr(features, "dtypes", ()), strict=False)
             read = tuple(f"{name}:category" for name, kind in kinds if str(kind).lower().startswith(_CATEGORICAL))
             label = unique([*rows.names, "y"])[0][-1]  # a feature can be called y
-            found = _examine(
-                rows, Cells.of(cells), label=label, choices=Choices(classes=classes, decimal=".", read=read)
-            )
-            if found.table is None:
-                raise UnsettledTable(found.findings)
-            return found.table
+            choices = Choices(classes=classes, decimal=".", read=read)
+            return _settled(_examine(rows, Cells.of(cells), label=label, choices=choices))
         indices, label_space, notes = label_column.labels(cells, name="y", classes=classes)
-    except ConfigurationError as exc:
-        field = "y" if exc.field in (label_column.FIELD, label_column.CLASSES) else "X"
-        raise ConfigurationError(str(exc).partition(": ")[2], field=field) from exc
     if not (np.abs(table) < MAX_NUMBER).all():
         raise ConfigurationError("a value is missing or infinite; fill it in, or give a data frame", field="X")
     has_label = indices >= 0

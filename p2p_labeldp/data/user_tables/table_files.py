@@ -18,15 +18,10 @@ ENDINGS = (
 
 
 def read(path: str | Path, *, choices: Choices | None = None, label: Known = None) -> Rows:
-    """Reads a text file, workbook or statistics file as a table of texts. The file's content decides the format.
+    """Reads a text file, workbook or statistics file as a table of texts, or raises ``ConfigurationError``.
 
-    Args:
-        path: The file.
-        choices: The user's options for reading it.
-        label: Column of the label, or several known columns. They help to find the header and the sheet.
-
-    Raises:
-        ConfigurationError: The file is unreadable or ambiguous. The message says what to do.
+    The file's content decides the format. ``label`` names the label's column, or several known columns. They help to
+    find the header and the sheet.
     """
     options = choices or Choices()
     found, classes = content(path, member=options.sheet), options.classes or ()

@@ -13,13 +13,12 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.data.user_tables.cells import Cells, cleaned, plain
-from p2p_labeldp.data.user_tables.findings import FIELD
+from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, is_numbered, may_be_identifier
 from p2p_labeldp.data.user_tables.number_formats import number
 from p2p_labeldp.data.user_tables.other_lines import real_rows
 from p2p_labeldp.data.user_tables.records import Part, Record, Records, check_size, collected
 from p2p_labeldp.data.user_tables.spellings import folded
-from p2p_labeldp.errors import ConfigurationError
 
 SAMPLE = 200  # lines by which separator and header are found
 MOST_ABOVE = 20  # records above the header, at most
@@ -31,14 +30,9 @@ Known: TypeAlias = str | Sequence[str] | None
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Header:
-    """The header of a table: its position in the file and its column names.
+    """The header of a table: the number of records above it, the line on which it ends, and its names as written.
 
-    Args:
-        place: Number of records above it.
-        line: Number of the line on which it ends.
-        names: The names, as written.
-        notes: Notes for the user, for example about a title above the header.
-        longer_rows: Whether most rows have one field more than the header in the file.
+    ``longer_rows`` says whether most rows have one field more than the header in the file.
     """
 
     place: int
@@ -60,24 +54,17 @@ class Table:
 
 
 def header_of(records: Sequence[tuple[int, Record]], width: int, label: Known = None) -> Header:
-    """Finds the header among the first records.
+    """Finds the header among the first non-empty records, given with their lines. Most have ``width`` fields.
 
     Only the records with the most names of ``label`` count. The header is the first that looks like column names,
     unless a fuller one follows: then the first is a title. If none looks like names, it is the first of them.
-
-    Args:
-        records: The first records that are not empty, with their lines.
-        width: Number of fields of most records.
-        label: The columns that the header is known to have.
     """
     check_size(0, width)
     cells = [[" ".join(_text(cell).split()) for cell in record] for _, record in records[: MOST_ABOVE + 1]]
     place = _header_place(cells, width, label)
     names = cells[place]
     if names and all(number(name, "") for name in names if name):
-        raise ConfigurationError(
-            f"the first line holds numbers ({', '.join(names[:3])}, ...) and no names; add a header line", field=FIELD
-        )
+        raise table_error(f"the first line holds numbers ({', '.join(names[:3])}, ...) and no names; add a header line")
     notes = []
     if place:
         first = next((name for name in cells[0] if name), "")
@@ -125,21 +112,15 @@ def _text(cell: object) -> str:
 def table_of(parts: Iterable[Part], header: Header, *, separator: str = "", classes: Sequence[str] = ()) -> Table:
     """Collects the rows below the header into columns, without lines such as totals and footnotes.
 
-    Args:
-        parts: All records of the file in batches, including the header.
-        header: Position and column names of the header.
-        separator: Name of the field separator, for error messages.
-        classes: The classes that the user gives. They are neither missing values nor marks of a row of totals.
-
-    Raises:
-        ConfigurationError: A line has more or fewer fields than the header, or there are no rows.
+    ``parts`` are all records of the file, with the header. ``separator`` is the name of the field separator, for error
+    messages. The user's ``classes`` are neither missing values nor marks of a row of totals.
     """
     notes = list(header.notes)
     found = collected(_below(parts, header.line), len(header.names))
     if found.ragged:
         notes += _footers(found, len(header.names), separator)
     if not len(found.lines):
-        raise ConfigurationError("the file has a header and no rows; each person needs one row", field=FIELD)
+        raise table_error("the file has a header and no rows; each person needs one row")
     if header.longer_rows:
         notes.append(_further_field(found, header.names))
     used = [place for place, name in enumerate(header.names) if name or any(found.columns[place].texts)]
@@ -147,7 +128,7 @@ def table_of(parts: Iterable[Part], header: Header, *, separator: str = "", clas
     columns, lines = [found.columns[place] for place in used], found.lines
     kept, removed = real_rows(columns, [header.names[place] for place in used], lines, classes=classes)
     if not kept.any():
-        raise ConfigurationError("the file has a header and no rows; each person needs one row", field=FIELD)
+        raise table_error("the file has a header and no rows; each person needs one row")
     if not kept.all():
         columns, lines = [column.rows(kept) for column in columns], lines[kept]
     return Table(names=names, columns=columns, lines=lines, notes=[*notes, *more, *removed], places=used)
@@ -166,9 +147,8 @@ def _further_field(found: Records, names: list[str]) -> str:
             return "the header has one field fewer than the rows, as R writes it: the first column is read as row names"
     elif not distinct or is_numbered(names[0]) or not _like_row_names(first):
         return "the rows end with a separator and the header does not: the empty last field is no column"
-    raise ConfigurationError(
-        "the header has one name too few; add it at the start if the first field names the row, otherwise at the end",
-        field=FIELD,
+    raise table_error(
+        "the header has one name too few; add it at the start if the first field names the row, otherwise at the end"
     )
 
 
@@ -181,10 +161,7 @@ def _like_row_names(distinct: Cells) -> bool:
 
 def _below(parts: Iterable[Part], line: int) -> Iterator[Part]:
     for records, ends in parts:
-        if ends[0] > line:
-            yield records, ends
-        elif ends[-1] > line:
-            first = int(np.searchsorted(ends, line, side="right"))
+        if (first := int(np.searchsorted(ends, line, side="right"))) < len(ends):
             yield records[first:], ends[first:]
 
 
@@ -208,10 +185,9 @@ def _footers(found: Records, width: int, separator: str) -> list[str]:
         line, record = wrong[0]
         more = f" ({len(wrong) - 1} other lines have the same problem)" if len(wrong) > 1 else ""
         remedy = f"put quotes around a field that holds a {separator}" if len(record) > width else "add what is missing"
-        raise ConfigurationError(
+        raise table_error(
             f"line {line} has {len(record)} field{'s' if len(record) > 1 else ''} and the header {width}{more}; "
-            f"{remedy}, or remove the line",
-            field=FIELD,
+            f"{remedy}, or remove the line"
         )
     line, record = found.ragged[0]
     text = next(filter(None, map(_text, record)), "")

@@ -14,7 +14,7 @@ import numpy as np
 
 from p2p_labeldp.data.user_tables.cells import Percent
 from p2p_labeldp.data.user_tables.file_kinds import SHEET, Content
-from p2p_labeldp.data.user_tables.findings import FIELD
+from p2p_labeldp.data.user_tables.findings import table_error
 from p2p_labeldp.data.user_tables.hidden_cells import FAULTY, hidden_in
 from p2p_labeldp.data.user_tables.records import Part, check_size
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -35,16 +35,9 @@ _SPARSE = 100  # largest ratio of a larger area to its cells with a value
 
 
 def read_workbook(content: Content, *, sheet: str | None, label: Known, classes: Sequence[str] = ()) -> Rows:
-    """Reads one sheet of a workbook as a table of texts.
+    """Reads one sheet of a workbook as a table of texts, or raises ``ConfigurationError``.
 
-    Args:
-        content: The workbook.
-        sheet: Name of the sheet; None if only one has a table, or only one has the label's column.
-        label: Column that holds the label, or several columns that the table should have.
-        classes: The classes that the user gives.
-
-    Raises:
-        ConfigurationError: The workbook cannot be read, or it is not certain which sheet is meant.
+    ``sheet`` can be None if only one sheet has a table, or if one has the most columns of ``label``.
     """
     from python_calamine import CalamineError, CalamineWorkbook, PasswordError
 
@@ -59,12 +52,10 @@ def read_workbook(content: Content, *, sheet: str | None, label: Known, classes:
         rows = _table(content, found, label, classes, surveyed.get(found.name))
         return replace(rows, notes=[*notes, *rows.notes])
     except PasswordError as exc:
-        raise ConfigurationError(
-            f"{content.name!r} is protected by a password; save a copy without one", field=FIELD
-        ) from exc
+        raise table_error(f"{content.name!r} is protected by a password; save a copy without one") from exc
     except CalamineError as exc:
-        raise ConfigurationError(
-            f"{content.name!r} can't be read as a workbook; open it in a spreadsheet and save it again", field=FIELD
+        raise table_error(
+            f"{content.name!r} can't be read as a workbook; open it in a spreadsheet and save it again"
         ) from exc
 
 
@@ -82,7 +73,7 @@ def _sheet(book: CalamineWorkbook, name: str | None, label: Known) -> tuple[Cala
         hits = [max(names_found(row, label) for row in islice(sheet.iter_rows(), SAMPLE)) for sheet in tables]
         tables = [sheet for sheet, count in zip(tables, hits, strict=True) if count == max(hits)]
     if not tables:
-        raise ConfigurationError("the workbook has no sheet with a table; a header and rows are needed", field=FIELD)
+        raise table_error("the workbook has no sheet with a table; a header and rows are needed")
     if len(tables) > 1:
         listed = ", ".join(repr(sheet.name) for sheet in tables[:12])
         raise ConfigurationError(
@@ -138,9 +129,8 @@ def _check_size(name: str, survey: Survey) -> None:
         letters, rest = "", survey.width
         while rest:
             letters, rest = chr(ord("A") + (rest - 1) % 26) + letters, (rest - 1) // 26
-        raise ConfigurationError(
+        raise table_error(
             f"sheet {name!r} reaches to cell {letters}{survey.height}, but is almost empty; delete the rows and columns"
-            " after the table",
-            field=FIELD,
+            " after the table"
         )
     check_size(survey.height - 1, survey.width)

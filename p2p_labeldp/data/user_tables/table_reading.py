@@ -1,0 +1,132 @@
+"""How the columns of a table were read: a record that can be saved, and applied to the rows for a model or a study.
+
+Training and scoring use the same record and the same examination of numbers, so a text means the same in both.
+
+    reading = msgspec.json.decode(saved, type=TableReading)
+    rows = reading.apply(user_tables.read("new.csv"))
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import msgspec
+import numpy as np
+import numpy.typing as npt
+
+from p2p_labeldp.data.labels import LabelSpace
+from p2p_labeldp.data.user_tables.cells import Cells
+from p2p_labeldp.data.user_tables.choices import ColumnChoice
+from p2p_labeldp.data.user_tables.column_readings import MAX_NAMED, UNKNOWN, ColumnReading, Floats, NumberColumn
+from p2p_labeldp.data.user_tables.decimal_signs import decimal_signs
+from p2p_labeldp.data.user_tables.decisions import Column
+from p2p_labeldp.data.user_tables.findings import Finding, UnsettledTable, table_error, without_options
+from p2p_labeldp.data.user_tables.number_columns import known_numbers
+from p2p_labeldp.data.user_tables.number_formats import number
+from p2p_labeldp.data.user_tables.records import check_features
+from p2p_labeldp.data.user_tables.rows import Rows
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NewRows:
+    """Features of new rows, converted by the same rules as the training table.
+
+    Args:
+        features: Features of the m rows that could be converted, shape (m, d).
+        kept: Indices of these rows in the new table, shape (m,).
+        problems: One sentence for each text that could not be converted, with its line numbers.
+        findings: Notes for the user, such as cells that were filled, or values far outside the known range.
+    """
+
+    features: Floats
+    kept: npt.NDArray[np.int64]
+    problems: tuple[str, ...]
+    findings: tuple[Finding, ...] = ()
+
+
+class TableReading(msgspec.Struct, frozen=True, kw_only=True):
+    """Rules that convert the columns of a table to features. They are saved with the model, in the format ``version``.
+
+    ``classes`` are in the order of the model's outputs. New rows need no ``label`` column.
+    """
+
+    label: str
+    classes: tuple[str, ...]
+    columns: tuple[ColumnReading, ...]
+    version: int = 1
+
+    @property
+    def label_space(self) -> LabelSpace:
+        """The classes of the label column, as a ``LabelSpace``."""
+        return LabelSpace(classes=self.classes)
+
+    @property
+    def features(self) -> tuple[str, ...]:
+        """Names of the features, in the order of the model's inputs."""
+        return tuple(name for column in self.columns for name in column.features)
+
+    def apply(self, rows: Rows, *, decimal: str | None = None) -> NewRows:
+        """Converts new rows to features, by the same rules as the training table.
+
+        Args:
+            rows: Another table. Its columns can have another order, and there can be more of them.
+            decimal: Decimal sign of ``rows``. Default: the sign that its numbers show.
+
+        Raises:
+            ConfigurationError: Columns are missing, or the table is ambiguous (``UnsettledTable``).
+        """
+        names = {column.name: rows.find(column.name) or "" for column in self.columns}
+        if absent := [name for name, found in names.items() if name and not found]:
+            raise table_error(
+                f"the table has no column {', '.join(map(repr, absent[:10]))}{', ...' if len(absent) > 10 else ''}; the"
+                f" model needs {'it' if len(absent) == 1 else 'them'}"
+            )
+        check_features(len(rows), len(self.features), "split the table")
+        numbers = {names[column.name]: column for column in self.columns if isinstance(column, NumberColumn)}
+        decimals, findings = decimal_signs(
+            {name: rows.column(name) for name in numbers},
+            given=decimal,
+            separator=rows.separator,
+            expected=lambda name: _expected_sign(numbers[name], rows.column(name)),
+        )
+        features: list[Floats] = []
+        known = np.ones(len(rows), dtype=np.bool_)
+        problems: list[str] = []
+        for rules in self.columns:
+            name = names[rules.name]
+            cells = rows.column(name)
+            if isinstance(rules, NumberColumn):
+                column = Column(name, cells, rows, decimal=decimals[name], choice=ColumnChoice(), keep=True)
+                values, more = known_numbers(column, rules)
+                findings += [replace(finding, text=without_options(finding.text), answer=()) for finding in more]
+            else:
+                values = rules.columns(cells)
+            unknown = values[0] == UNKNOWN
+            for code in np.unique(cells.codes[unknown])[:MAX_NAMED].tolist():
+                why = _why(cells.texts[code], rules.unit if isinstance(rules, NumberColumn) else None, name in numbers)
+                problems.append(f"{rules.name} {why}: {rows.places(cells.codes == code)}")
+            known &= ~unknown
+            features += values
+        if any(finding.open for finding in findings):
+            raise UnsettledTable(findings)
+        matrix = np.stack(features, axis=1)[known]
+        return NewRows(features=matrix, kept=np.flatnonzero(known), problems=tuple(problems), findings=tuple(findings))
+
+
+def _expected_sign(rules: NumberColumn, cells: Cells) -> str:
+    """Returns the only decimal sign that puts the cells into the known range, or else a sign that the training had.
+
+    A point does not count as such a sign, because it is the default. Without a range it is all that is known.
+    """
+    fitting = [sign for sign in ".," if not rules.outside(rules.values(cells, sign)).any()]
+    if len(fitting) == 1:
+        return fitting[0]
+    return rules.decimal if rules.decimal == "," or rules.range is None else ""
+
+
+def _why(text: str, unit: str | None, numeric: bool) -> str:
+    """Says why a text cannot be converted."""
+    if not numeric:
+        return f"{text[:40]!r} was not in the training table" if text else "is empty"
+    form = number(text, "")
+    return f"{text[:40]!r} " + (f"is in {form.unit}, not in {unit}" if form and form.unit and unit else "is no number")
