@@ -14,8 +14,24 @@ FORMATS = ("csv", "csv.gz", "xlsx", "ods", "parquet", "feather", "sav", "dta")
 
 def noted(found):
     """Returns the kind, the column and the lines of each finding."""
-    named = (re.findall(r"\b(?:line|row) (\d+)", one.text) for one in found.findings)
-    return {(one.kind, one.column, *map(int, lines)) for one, lines in zip(found.findings, named, strict=True)}
+    places = (re.findall(r"\b(?:line|row) (\d+)", one.text) for one in found.findings)
+    return {(one.kind, one.column, *map(int, lines)) for one, lines in zip(found.findings, places, strict=True)}
+
+
+def named(text):
+    """Returns what a sentence quotes, counts and suggests. Rewording the sentence does not change that."""
+    return {"".join(one) for one in re.findall(r"(?<!\w)'([^']*)'|(--[a-z-]+|\d+(?:[.,-]\d+)*)", str(text))}
+
+
+def told(found, kind, column=None):
+    """Returns what the findings of one kind about one column name."""
+    return {name for one in found.findings if (one.kind, one.column) == (kind, column) for name in named(one.text)}
+
+
+def warnings(found):
+    """Returns the quoted columns and the numbers of each warning about disclosure."""
+    warned = (named(one.text) for one in found.findings if one.kind == "disclosure")
+    return [{name for name in names if not name.startswith("--")} for names in warned]
 
 
 def saved(path, columns, *, separator=",", encoding="utf-8", above=(), below=(), **options):

@@ -133,7 +133,7 @@ async def test_a_site_does_not_enter_a_void_round_again(monkeypatch):
     monkeypatch.setattr(SiteRound, "exchange", full)
     await asyncio.sleep(PHASE)
     assert not study.tasks["Graz"].done()
-    assert not any(isinstance(fact, HeldBox) for fact in study.states["Graz"].rows[0].store.facts())
+    assert not any(isinstance(event, HeldBox) for event in study.states["Graz"].rows[0].store.facts())
 
 
 @on_own_clock

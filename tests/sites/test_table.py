@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from contracts.tables import named
 from contracts.workbooks import Percent, hiding
 
 from p2p_labeldp.cli.app import main
@@ -32,18 +33,23 @@ def join(monkeypatch, capsys):
 
 
 @pytest.mark.parametrize(
-    ("text", "line"),
+    ("text", "start", "names"),
     [
-        ("patient_id,age,diagnosis\n7,61,yes\n8,47,no\n7,62,yes\n", "warning: 'patient_id' repeats, up to 2 rows"),
-        ("age,diagnosis\n61,yes\n47,no\n61,yes\n", "warning: 1 row has the features of an earlier row"),
-        ("age,diagnosis\n" + "".join(f"{i},{'no' if i < 10 else 'yes'}\n" for i in range(20)), "'age' alone reveals"),
-        ("age,diagnosis\n61,yes\n47,no\n108,Total\n", "note: line 4 is left out"),
+        ("patient_id,age,diagnosis\n7,61,yes\n8,47,no\n7,62,yes\n", "warning", {"patient_id", "2"}),
+        ("age,diagnosis\n61,yes\n47,no\n61,yes\n", "warning", {"1"}),
+        (
+            "age,diagnosis\n" + "".join(f"{i},{'no' if i < 10 else 'yes'}\n" for i in range(20)),
+            "warning",
+            {"age", "100"},
+        ),
+        ("age,diagnosis\n61,yes\n47,no\n108,Total\n", "note", {"4", "Total"}),
     ],
 )
-def test_notes_and_warnings_are_shown(join, text, line):
+def test_notes_and_warnings_are_shown(join, text, start, names):
     Path("t.csv").write_text(text)
     status, _, screen = join("t.csv")
-    assert (status, line in screen, "--leave-out" in screen) == (0, True, False)
+    assert (status, "--leave-out" in screen) == (0, False)
+    assert names in [named(line) for line in screen.splitlines() if line.startswith(start)]
 
 
 def test_a_separator_at_the_end_of_each_row_moves_no_column(join):
@@ -62,24 +68,24 @@ def test_a_class_of_the_study_is_a_class_whatever_its_name(join, name):
 def test_hidden_rows_take_part_only_if_the_user_says_so(join, option, ages):
     hiding(Path("t.xlsx"), TABLE, rows=[2])
     status, rows, screen = join("t.xlsx")
-    assert (status, rows, "hides 1 of 3 rows" in screen) == (2, [], True)
-    assert "it must be 'hidden rows'" in join("t.xlsx", option, "ward")[2]
+    assert (status, rows, {"1", "3", "--leave-out", "--keep"} <= named(screen)) == (2, [], True)
+    assert {option, "ward", "hidden rows"} <= named(join("t.xlsx", option, "ward")[2])
     assert [age for age, _ in join("t.xlsx", option, "hidden rows")[1]] == ages
 
 
 def test_a_hidden_column_gets_a_warning_only_if_it_is_sent(join):
     hiding(Path("t.ods"), TABLE, columns=[0, 1])
     status, _, screen = join("t.ods")
-    assert (status, "warning: 'age' is hidden" in screen, "ward" in screen) == (0, True, False)
+    assert (status, "warning: 'age'" in screen, "ward" in screen) == (0, True, False)
 
 
 @pytest.mark.parametrize(
     ("text", "rows"),
     [
         ("AGE,Diagnosis\n61,1.0\n47,0.0\n", [(47, 0), (61, 1)]),
-        ("age,diagnosis\n61 kilo,1\n", "'61 kilo' is no number: line 2"),
-        ("age,diagnosis\n61 kg,1\n134 lb,0\n", "is in lb, not in kilograms: line 3"),
-        ("age;diagnosis\n4.100;1\n900;0\n", "--decimal"),
+        ("age,diagnosis\n61 kilo,1\n", {"61 kilo", "2"}),
+        ("age,diagnosis\n61 kg,1\n134 lb,0\n", {"134 lb", "3"}),
+        ("age;diagnosis\n4.100;1\n900;0\n", {"4.100", "--decimal"}),
         ("age,diagnosis,fitness\n61 kg,1,good\n47,0,poor\n94,1,average\n", [(47, 0), (61, 1), (94, 1)]),
         ("Ward 4,March,\nage,diagnosis,ward\n61,1,A\n", [(61, 1)]),
     ],
@@ -88,7 +94,7 @@ def test_values_are_those_that_the_study_means_or_the_cause_is_named(join, text,
     Path("t.csv").write_text(text)
     features = '{ age = { range = [0, 9000], unit = "kilograms" } }'
     status, found, screen = join("t.csv", classes='["0", "1"]', features=features)
-    assert (status, rows in screen) == (2, True) if isinstance(rows, str) else (status, found) == (0, rows)
+    assert (status, rows <= named(screen)) == (2, True) if isinstance(rows, set) else (status, found) == (0, rows)
 
 
 @pytest.mark.parametrize(("asked", "values"), [('[0, 100], unit = "%"', [7, 35]), ("[0, 1]", [0.07, 0.35])])

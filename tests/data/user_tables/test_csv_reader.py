@@ -1,6 +1,7 @@
 """A text file with a header is read without guessing, or refused in one sentence."""
 
 import pytest
+from contracts.tables import named
 
 from p2p_labeldp.data.user_tables.csv_reader import read
 from p2p_labeldp.errors import ConfigurationError
@@ -30,21 +31,15 @@ def test_every_encoding_gives_the_same_table(tmp_path, encoding):
     assert rows.names == ["größe", "note", "label"]
     assert rows.columns[1] == ["ü", "é", "x"]
     guessed = encoding in ("cp1252", "latin-1")
-    assert rows.notes == (
-        ["read as cp1252, because the file is not UTF-8; if names look wrong, use --encoding"] if guessed else []
-    )
+    assert list(map(named, rows.notes)) == ([{"1252", "8", "--encoding"}] if guessed else [])
 
 
 def test_a_given_encoding_is_used(tmp_path):
     path = written(tmp_path, "имя,label\nа,б\n".encode("koi8-r"))
     assert read(path, encoding="koi8-r").names == ["имя", "label"]
     assert read(path).names != ["имя", "label"]
-    assert "data.encoding: 'utf-8' given; the file has another encoding; leave this option out to detect it" in refused(
-        tmp_path, path.read_bytes(), encoding="utf-8"
-    )
-    assert "data.encoding: 'klingon' given; there is no such encoding; examples are utf-8 and cp1252" in refused(
-        tmp_path, b"a,b\n1,2\n", encoding="klingon"
-    )
+    for wrong in ("utf-8", "klingon"):
+        assert refused(tmp_path, path.read_bytes(), encoding=wrong).startswith(f"data.encoding: {wrong!r}")
 
 
 @pytest.mark.parametrize("separator", [",", ";", "\t", "|"])
@@ -78,33 +73,34 @@ def test_a_bad_cell_and_a_bad_line_are_counted_alike_as_lines_of_the_file(tmp_pa
     rows = read(written(tmp_path, good + "2;z\n"))
     assert rows.lines == [3 + before, 5 + before]
     assert [rows.place(row) for row in range(2)] == [f"line {3 + before}", f"line {5 + before}"]
-    assert f"line {5 + before} has 1 field and the header 2" in refused(tmp_path, good + "2\n3;z\n")
+    assert named(refused(tmp_path, good + "2\n3;z\n")) == {str(5 + before), "1", "2"}
 
 
 @pytest.mark.parametrize(
-    ("content", "sentence"),
+    ("content", "cause", "names"),
     [
-        (b"", "the file is empty"),
-        (b" \n\n", "the file is empty"),
-        (b"a,label\n", "has a header and no rows"),
-        (b"alone\n1\n2\n", "no comma, semicolon, tab or bar divides the file's lines"),
-        (b"a,b,label\n1,2,x\n1,2,3,y\n", "line 3 has 4 fields and the header 3; put quotes around"),
-        (b"a,label\n1,x\n2\n", "line 3 has 1 field and the header 2"),
-        (b"5.1,3.5,0\n4.9,3.0,1\n", "holds numbers (5.1, 3.5, 0, ...) and no names; add a header line"),
-        (b'a,label\n"1,x\n2,y\n', "the quotes up to line 3 don't match; close them"),
-        (b"PK\x03\x04rest", "'table.csv' is damaged: its end is missing"),
-        (b"\x1f\x8brest", "'table.csv' is damaged: its end is missing"),
-        (b"%PDF-1.7", "'table.csv' is a PDF; ask for the table it was made from"),
-        (bytes(range(256)) * 4, "the file is not text"),
+        (b"", "empty", set()),
+        (b" \n\n", "empty", set()),
+        (b"a,label\n", "no rows", set()),
+        (b"alone\n1\n2\n", "semicolon", set()),
+        (b"a,b,label\n1,2,x\n1,2,3,y\n", "quotes", {"3", "4"}),
+        (b"a,label\n1,x\n2\n", "line 3", {"3", "1", "2"}),
+        (b"5.1,3.5,0\n4.9,3.0,1\n", "header", {"5.1", "3.5", "0"}),
+        (b'a,label\n"1,x\n2,y\n', "quotes", {"3"}),
+        (b"PK\x03\x04rest", "damaged", {"table.csv"}),
+        (b"\x1f\x8brest", "damaged", {"table.csv"}),
+        (b"%PDF-1.7", "PDF", {"table.csv"}),
+        (bytes(range(256)) * 4, "not text", {"8"}),
     ],
 )
-def test_a_file_without_a_table_is_refused_in_one_sentence_that_says_what_to_do(tmp_path, content, sentence):
-    assert sentence in refused(tmp_path, content)
+def test_a_file_without_a_table_is_refused_in_one_sentence_that_names_the_cause(tmp_path, content, cause, names):
+    sentence = refused(tmp_path, content)
+    assert (cause in sentence, named(sentence)) == (True, names)
 
 
 def test_files_that_cannot_be_opened_are_refused(tmp_path):
     for path in (tmp_path / "none.csv", tmp_path, "with\0null"):
-        with pytest.raises(ConfigurationError, match=r"^data.csv: .*(can't be read|given)"):
+        with pytest.raises(ConfigurationError, match=r"^data.csv: '"):
             read(path)
 
 
@@ -124,7 +120,7 @@ def test_an_unclosed_quote_in_a_long_file_is_refused(tmp_path):
 
 
 def test_a_file_with_only_separators_is_empty(tmp_path):
-    assert "the file is empty" in refused(tmp_path, ",,\n,,\n")
+    assert "empty" in refused(tmp_path, ",,\n,,\n")
 
 
 def test_the_header_below_a_declared_separator_is_not_taken_for_a_row(tmp_path):

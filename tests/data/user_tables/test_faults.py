@@ -3,7 +3,7 @@
 import msgspec
 import numpy as np
 import pytest
-from contracts.tables import noted
+from contracts.tables import named, noted, told
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, TableReading, ready_command
@@ -99,7 +99,7 @@ def test_spellings_of_one_category_are_merged_and_genotypes_are_not(tmp_path):
     )
     assert column(found, "sex").categories == ("female", "male")
     assert column(found, "gene").categories == ("AA", "Aa", "aa")
-    assert "'Male'" in texts(found)
+    assert "Male" in told(found, "spelling", "sex")
 
 
 def test_a_mistyped_label_is_a_question_that_names_its_line(tmp_path):
@@ -117,7 +117,7 @@ def test_a_mistyped_label_is_a_question_that_names_its_line(tmp_path):
 
 def test_notes_that_are_stored_say_nothing_about_single_labels(tmp_path):
     found = looked(tmp_path, {"state": lambda i: "Ill" if i == 31 else "ill" if i % 3 else "well"})
-    assert "label 'Ill' is read as 'ill'" in texts(found)
+    assert told(found, "spelling", "state") == {"Ill", "ill"}
     assert not any("'Ill'" in note for note in found.table.notes)
 
 
@@ -127,7 +127,7 @@ def test_lines_that_describe_no_person_are_left_out(tmp_path):
         tmp_path,
         {"bmi": lambda i: 20 + i % 9},
         above="Clinic report,,\n,,\n",
-        below="age,bmi,state\nyears: 60,,\n".splitlines()[0] + "\nTotal,1440,\n",
+        below="age,bmi,state\nTotal,1440,\n",
     )
     assert (odd.table.features == plain.table.features).all()
     assert {("layout", None, 3, 1), ("layout", None, 64), ("layout", None, 65)} <= noted(odd)
@@ -191,8 +191,8 @@ def test_a_saved_reading_gives_new_rows_the_same_features_in_any_order(tmp_path)
     odd = written(tmp_path, {**cells, "sex": lambda i: "x" if i == 4 else "fm"[i % 2]}, separator=";", name="odd.csv")
     scored = reading.apply(user_tables.read(odd))
     assert (len(scored.features), 4 in scored.kept) == (ROWS - 1, False)
-    assert scored.problems == ("sex 'x' was not in the training table: line 6",)
-    with pytest.raises(ConfigurationError, match="no column 'sex'; the model needs it"):
+    assert list(map(named, scored.problems)) == [{"x", "6"}]
+    with pytest.raises(ConfigurationError, match=r"^data.csv: .*'sex'"):
         reading.apply(user_tables.read(written(tmp_path, {"crp": cells["crp"], "ward": cells["ward"]}, separator=";")))
 
 
@@ -252,7 +252,7 @@ def test_one_look_shows_what_a_question_hides_and_what_reveals_the_label(tmp_pat
     found, choices = ready_command.previewed(looked(tmp_path, columns), Choices())
     assert choices.read == ("crp:pending=", "crp:999=")
     assert "--read crp:999=" in texts(found)
-    assert [one.reads_labels for one in found.findings if "alone reveals the label" in one.text] == [True]
+    assert [one.reads_labels for one in found.findings if "drug=some" in named(one.text)] == [True]
 
 
 def with_longer_rows(tmp_path, header, row):
@@ -290,7 +290,7 @@ def test_names_stay_with_their_columns_if_rows_have_a_further_field(tmp_path, he
     ],
 )
 def test_a_further_field_that_can_be_at_either_end_is_a_question(tmp_path, header, row):
-    with pytest.raises(ConfigurationError, match="one name too few"):
+    with pytest.raises(ConfigurationError, match=r"^data.csv: .*header"):
         user_tables.read(with_longer_rows(tmp_path, header, row))
 
 

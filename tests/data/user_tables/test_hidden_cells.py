@@ -6,11 +6,12 @@ import tracemalloc
 import zipfile
 
 import pytest
+from contracts.tables import noted, told
 from contracts.workbooks import hiding
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
-from p2p_labeldp.data.user_tables import Choices, UnsettledTable, hidden_cells
+from p2p_labeldp.data.user_tables import Choices, UnsettledTable, hidden_cells, workbooks
 from p2p_labeldp.errors import ConfigurationError
 
 ROWS = [
@@ -32,7 +33,7 @@ def test_a_hidden_column_is_a_feature_only_if_it_is_kept(tmp_path, kind, corner)
     path = hiding(tmp_path / f"t.{kind}", ROWS, columns=[1], corner=corner)
     table = loaded(path)
     assert table.names == ("age",)
-    assert any("'hiv': it is hidden in the workbook; --leave-out hiv" in note for note in table.notes)
+    assert told(table, "left out", "hiv") == {"hiv", "--leave-out", "--keep"}
     assert loaded(path, keep=("hiv",)).names == ("age", "hiv=---")
 
 
@@ -40,11 +41,13 @@ def test_a_hidden_column_is_a_feature_only_if_it_is_kept(tmp_path, kind, corner)
 @CORNERS
 def test_hidden_rows_are_a_question_with_two_answers(tmp_path, kind, corner):
     path = hiding(tmp_path / f"t.{kind}", ROWS, rows=[2, 3, 60], corner=corner)
-    with pytest.raises(UnsettledTable, match=f"hides 3 of 60 rows, first line {3 + corner[0]}; say whether"):
+    with pytest.raises(UnsettledTable) as caught:
         loaded(path)
+    assert ("hidden", None, 3 + corner[0]) in noted(caught.value)
+    assert {"3", "60", "--leave-out", "--keep"} <= told(caught.value, "hidden")
     visible = loaded(path, leave_out=("hidden rows",))
     assert visible.features[:, 0].tolist() == [AGES[0], *AGES[3:59]]
-    assert "hidden rows take no part" in visible.notes
+    assert ("hidden", None, 3 + corner[0]) in noted(visible)
     assert loaded(path, keep=("hidden rows",)).features[:, 0].tolist() == AGES
     assert len(user_tables.look(path, label="state").again(Choices(keep=("hidden rows",))).table) == 60
 
@@ -64,13 +67,13 @@ def test_what_another_sheet_hides_does_not_count(tmp_path, kind):
 
 
 def test_a_workbook_that_hides_all_rows_is_refused(tmp_path):
-    with pytest.raises(ConfigurationError, match="hides all rows; remove its filter, or add --keep 'hidden rows'"):
+    with pytest.raises(ConfigurationError, match=r"^data.csv: \D*--keep 'hidden rows'"):
         loaded(hiding(tmp_path / "t.xlsx", ROWS, rows=range(1, 61)))
 
 
 def test_the_user_is_told_if_hidden_cells_cannot_be_found(tmp_path):
     path = hiding(tmp_path / "t.xlsx", ROWS, rows=[2], how='hidden="1" hidden="1"')
-    assert "if rows or columns are hidden, they are read too" in user_tables.read(path).notes[-1]
+    assert user_tables.read(path).notes[-1] == workbooks._UNCHECKED
     assert hidden_cells.hidden_in(b"\xd0\xcf\x11\xe0", "Data", height=2, width=2) is None
 
 
@@ -97,4 +100,4 @@ def test_the_command_that_look_prints_publishes_nothing_hidden(tmp_path, monkeyp
     assert "hiv" not in (tmp_path / "t-result/noisy.csv").read_text()
     assert json.loads((tmp_path / "t-result/result.json").read_text())["peers"] == 40
     assert main(["predict", "t-result", "t.xlsx"]) == 0
-    assert "hidden rows or columns, and the output shows them" in capsys.readouterr().err
+    assert "hidden" in capsys.readouterr().err

@@ -5,7 +5,7 @@ import sys
 import msgspec
 import numpy as np
 import pytest
-from contracts.tables import noted, saved
+from contracts.tables import named, noted, saved
 from contracts.workbooks import Percent, PercentText, hiding
 
 from p2p_labeldp.data import user_tables
@@ -71,7 +71,8 @@ def test_new_rows_get_the_values_and_notes_of_a_training_table(apply, x, new, va
 @pytest.mark.parametrize(("unit", "other"), [("kg", "lb"), ("mg/dl", "mmol/l"), ("€", "$"), ("%", "‰"), ("d", "wk")])
 def test_a_row_in_another_unit_gets_no_features(apply, unit, other):
     found = apply(cells(f"60 {unit}", f"95 {unit}"), [f"70 {unit}", f"132 {other}"])
-    assert (found.kept.tolist(), found.problems) == ([0], (f"x '132 {other}' is in {other}, not in {unit}: line 3",))
+    [problem] = found.problems
+    assert (found.kept.tolist(), named(problem), f" {unit}" in problem) == ([0], {f"132 {other}", "3"}, True)
 
 
 @pytest.mark.parametrize(("new", "kind"), [(["4.100", "900"], "decimal sign"), (["4 kg", "9 lb"], "several units")])
@@ -103,6 +104,18 @@ def test_percent_cells_have_the_value_that_they_show(look, kind):
 def test_a_fraction_that_is_a_text_in_a_percent_cell_gets_a_note(look):
     found, _ = look(cells(PercentText("0.31"), PercentText("0.5")), "xlsx")
     assert (found.columns[1].maximum, ("layout", None, 2) in noted(found)) == (0.5, True)
+
+
+@pytest.mark.parametrize(
+    ("x", "lines"),
+    [
+        (cells("31%", "45%", rare=["0.31"]), [2]),
+        (cells("31%", "45", rare=["0", "0.31"]), [3]),
+        (cells("1.5%", "2.5", rare=["0.31"]), []),
+    ],
+)
+def test_a_fraction_among_percentages_gets_a_note_unless_it_fits_the_others(look, x, lines):
+    assert [line for kind, _, *some in noted(look(x)[0]) if kind == "fractions" for line in some] == lines
 
 
 @pytest.mark.parametrize("kind", ["sav", "dta"])
@@ -184,7 +197,7 @@ def test_a_last_line_is_left_out_only_if_it_is_no_person(look, line, people):
 
 @pytest.mark.parametrize("line", [(61, "good"), ("Ann Lee", 61), (61, "good", "ill", "more")])
 def test_a_last_row_with_too_few_or_many_fields_is_refused(look, line):
-    with pytest.raises(ConfigurationError, match="line 62 has"):
+    with pytest.raises(ConfigurationError, match=r"line 62\b"):
         look(cells("good", "poor"), below=[line])
 
 
@@ -215,7 +228,7 @@ def test_a_statistics_file_is_read_without_pandas(look, tmp_path, monkeypatch):
 )
 def test_a_column_that_cannot_be_read_is_left_out_with_a_note(look, kind, x, options):
     found, _ = look(x, kind, **options)
-    assert (found.table.names, "left out 'x'" in found.findings[0].text) == (("age",), True)
+    assert (found.table.names, "x" in named(found.findings[0].text)) == (("age",), True)
 
 
 @pytest.mark.parametrize("kind", ["xlsx", "ods"])
@@ -223,7 +236,7 @@ def test_a_far_cell_is_named_and_an_empty_sheet_too(tmp_path, kind):
     path = hiding(tmp_path / f"t.{kind}", [(" ",)], corner=(1_048_575, 51))
     with pytest.raises(ConfigurationError, match="cell AZ1048576"):
         user_tables.read(path)
-    with pytest.raises(ConfigurationError, match="'Data' is empty"):
+    with pytest.raises(ConfigurationError, match=r"^data.sheet: .*'Data'"):
         user_tables.read(hiding(path, [()]), choices=Choices(sheet="Data"))
 
 
@@ -232,7 +245,7 @@ def test_only_a_close_name_is_suggested(tmp_path, given, meant):
     path = saved(tmp_path / "t.csv", {"sex": STATES, "pulse": AGES, "biopsy_result": STATES})
     with pytest.raises(ConfigurationError) as caught:
         user_tables.look(path, label=given)
-    assert (f"did you mean {meant!r}" in str(caught.value), "did you mean" in str(caught.value)) == (bool(meant),) * 2
+    assert named(caught.value) == {given, meant} - {None}
 
 
 def test_questions_are_shown_if_their_answers_would_leave_no_column(tmp_path):
@@ -243,13 +256,13 @@ def test_questions_are_shown_if_their_answers_would_leave_no_column(tmp_path):
 
 @pytest.mark.parametrize("label", [None, "state"])
 def test_one_row_is_too_few(tmp_path, label):
-    with pytest.raises(ConfigurationError, match="has 1 row"):
+    with pytest.raises(ConfigurationError, match=r"\b1 row\b"):
         user_tables.look(saved(tmp_path / "t.csv", {"age": [61], "state": ["ill"]}), label=label)
 
 
 def test_too_many_columns_and_too_many_features_for_the_rows_are_refused(look, tmp_path, monkeypatch):
     monkeypatch.setattr("p2p_labeldp.data.user_tables.records.MAX_CELLS", 10 * ROWS)
-    with pytest.raises(ConfigurationError, match="more than 10 features, the maximum for 60 rows"):
+    with pytest.raises(ConfigurationError, match=r"\b10 features.* 60 rows"):
         look(cells(*"abcdefghij"))
     with pytest.raises(ConfigurationError, match="50,001 columns"):
         user_tables.read(saved(tmp_path / "t.csv", {f"c{i}": [1] for i in range(50_001)}))

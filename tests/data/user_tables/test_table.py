@@ -1,9 +1,11 @@
 """Converts a table to features and labels, without guessing what only the user can know."""
 
 from random import Random
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
+from contracts.tables import named, noted, told, warnings
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices
@@ -30,11 +32,15 @@ def loaded(tmp_path, more=(), *, label="label", separator=",", **said):
 
 
 def refusal(tmp_path, more=(), **said):
-    assert len(loaded(tmp_path)) == ROWS
     with pytest.raises(ConfigurationError) as caught:
         loaded(tmp_path, more, **said)
     assert "\n" not in str(caught.value)
-    return str(caught.value)
+    return caught.value
+
+
+def questions(tmp_path, more, **said):
+    """Returns the kind, the column and the lines of each question that stops a run."""
+    return noted(SimpleNamespace(findings=refusal(tmp_path, more, **said).questions))
 
 
 def test_numbers_and_few_words_become_features_and_labels_an_index(tmp_path):
@@ -44,14 +50,14 @@ def test_numbers_and_few_words_become_features_and_labels_an_index(tmp_path):
     assert found.features[1].tolist() == [27, 1, 0, 1, 0]
     assert found.label_space.classes == ("no", "yes")
     assert found.labels.tolist() == [int(bool(i % 3)) for i in range(ROWS)]
-    assert found.notes[0].startswith("classes no, yes: taken from column 'label', so it is public that they occur")
+    assert "--classes" in told(found, "classes", "label")
 
 
 def test_gaps_are_filled_with_the_median_and_marked(tmp_path):
     found = loaded(tmp_path, {"bmi": lambda i: "NA" if i % 10 == 0 else 20 + i % 5})
     assert found.names == ("age", "bmi", "bmi missing")
     assert found.features[0].tolist() == [20, 22, 1]
-    assert "'bmi': 4 gaps filled with the median, and marked in a column" in found.notes
+    assert told(found, "gaps", "bmi") == {"bmi", "4"}
 
 
 def test_constant_empty_and_free_text_columns_and_identifiers_are_left_out_with_a_line_each(tmp_path):
@@ -67,15 +73,10 @@ def test_constant_empty_and_free_text_columns_and_identifiers_are_left_out_with_
         separator=";",
     )
     assert found.names == ("age",)
-    notes = "\n".join(found.notes)
-    for line in (
-        "left out 'country': it never changes",
-        "left out 'spare': it is empty",
-        "left out 'remarks': 40 different texts, an identifier or free text",
-        "left out 'row': an identifier (--keep row if it is not one)",
-        "'patient_id' repeats, up to 2 rows for one value: the guarantee is for one row, and weaker",
-    ):
-        assert line in notes
+    assert {("left out", name) for name in ("country", "spare", "remarks", "row")} <= noted(found)
+    assert len({one.why for one in found.columns if one.name in ("country", "spare", "remarks", "row")}) == 4
+    assert "--keep" in told(found, "left out", "row")
+    assert {"patient_id", "2"} in warnings(found)
     kept = loaded(tmp_path, {"row": lambda i: i}, keep=("row",))
     assert kept.names == ("age", "row")
 
@@ -86,7 +87,7 @@ def test_identifiers_are_left_out_by_their_name_unless_they_are_kept(tmp_path, n
     number = {name: lambda i: 100_000 + step * i % 900_001}
     found = loaded(tmp_path, number)
     assert found.names == ("age",)
-    assert f"left out {name!r}: an identifier (--keep {name} if it is not one)" in found.notes
+    assert told(found, "left out", name) == {name, "--keep"}
     kept = loaded(tmp_path, number, keep=(name,))
     assert kept.names == ("age", name)
     assert not any(name in note for note in kept.notes)
@@ -96,30 +97,26 @@ def test_identifiers_are_left_out_by_their_name_unless_they_are_kept(tmp_path, n
 
 def test_numbers_that_all_differ_are_kept_with_a_note_that_says_how_to_answer_it(tmp_path):
     number = {"Barcode": lambda i: 100_000 + 7919 * i % 900_001}
-    note = "'Barcode' has a different whole number in every row, like an identifier: features are public; --leave-out"
-    note += " Barcode takes it out, --keep Barcode if it is a measurement"
     found = loaded(tmp_path, number)
-    assert (found.names, note in found.notes) == (("age", "Barcode"), True)
+    assert found.names == ("age", "Barcode")
+    assert told(found, "identifier", "Barcode") == {"Barcode", "--leave-out", "--keep"}
     assert found.notes == loaded(tmp_path, {**number, "label": lambda i: "no" if i % 3 else "yes"}).notes
-    assert note not in loaded(tmp_path, number, keep=("Barcode",)).notes
-    assert note not in loaded(tmp_path, {"Barcode": lambda i: 100_000 + 7919 * (i // 2)}).notes
+    assert ("identifier", "Barcode") not in noted(loaded(tmp_path, number, keep=("Barcode",)))
+    assert ("identifier", "Barcode") not in noted(loaded(tmp_path, {"Barcode": lambda i: 100_000 + 7919 * (i // 2)}))
 
 
 def test_repeated_identifiers_are_recognised_by_german_names(tmp_path):
     for name in ("PatientenNr", "Fallnummer", "patientid"):
-        notes = "\n".join(loaded(tmp_path, {name: lambda i: 1000 + i // 4}).notes)
-        assert f"{name!r} repeats, up to 4 rows for one value" in notes
-    assert "repeats" not in "\n".join(loaded(tmp_path, {"Monat": lambda i: i // 4}).notes)
+        assert {name, "4"} in warnings(loaded(tmp_path, {name: lambda i: 1000 + i // 4}))
+    assert {"Monat", "4"} not in warnings(loaded(tmp_path, {"Monat": lambda i: i // 4}))
 
 
 @pytest.mark.parametrize(
     "name", ["PLZ", "WohnPLZ", "Plz_Praxis", "zip", "ZipCode", "home zip", "postcode", "Postleitzahl"]
 )
 def test_home_addresses_are_noted(tmp_path, name):
-    note = "{!r} may identify a person, and features are public; --leave-out removes it"
     found = loaded(tmp_path, {name: lambda i: 10115 + i % 5, "Rezipient": lambda i: i % 7, "Postop": lambda i: i % 2})
-    assert note.format(name) in found.notes
-    assert not any("Rezipient" in note or "Postop" in note for note in found.notes)
+    assert warnings(found) == [{name}]
 
 
 @pytest.mark.parametrize(
@@ -163,11 +160,10 @@ def test_dates_and_addresses_beside_decimal_commas_are_texts_and_not_large_numbe
         separator=";",
     )
     assert found.names == ("age", "Wert", *(f"Quartal=01.0{month}.2024" for month in (1, 3, 5, 7)))
-    datum = next(note for note in found.notes if "'Datum'" in note)
-    assert datum.startswith("left out 'Datum': 40 different texts, an identifier or free text; to use its dates")
-    assert "left out 'IP': 40 different texts, an identifier or free text" in found.notes
-    mixed = refusal(tmp_path, {"x": lambda i: "1.4.2024" if i == 7 else f"{i},5"}, separator=";")
-    assert "column 'x' holds numbers, but '1.4.2024' in " in mixed
+    assert (told(found, "left out", "Datum"), told(found, "left out", "IP")) == ({"Datum", "40"}, {"IP", "40"})
+    assert [one.column for one in found.findings if one.kind == "left out" and "dates" in one.text] == ["Datum"]
+    mixed = {"x": lambda i: "1.4.2024" if i == 7 else f"{i},5"}
+    assert questions(tmp_path, mixed, separator=";") == {("words", "x", 9)}
 
 
 def test_decimal_points_with_thousands_are_recognised(tmp_path):
@@ -177,58 +173,59 @@ def test_decimal_points_with_thousands_are_recognised(tmp_path):
 
 def test_a_sign_that_can_mark_thousands_or_decimals_is_a_question(tmp_path):
     income = {"income": lambda i: f"{1 + i % 7},{i + 100}"}
-    text = refusal(tmp_path, income, separator=";")
-    assert text == (
-        "data.csv: '1,100' in 'income' can have a thousands separator or a decimal sign;"
-        " use --decimal , for 1.100, or --decimal . for"
-        " 1100"
+    asked = refusal(tmp_path, income, separator=";")
+    assert (asked.field, told(asked, "decimal sign", "income")) == (
+        "data.csv",
+        {"1,100", "income", "--decimal", "1.100", "1100"},
     )
     assert loaded(tmp_path, income, separator=";", decimal=",").features[0, 1] == 1.1
     assert loaded(tmp_path, income, separator=";", decimal=".").features[0, 1] == 1100
     both = loaded(tmp_path, {"x": lambda i: "1,5" if i % 2 else "2.5"}, separator=";")
     assert both.features[:2, 1].tolist() == [2.5, 1.5]
     mixed = refusal(tmp_path, {"x": lambda i: ["1,5", "1.5", "1.500"][i % 3]}, separator=";")
-    assert (
-        "'1,5' in 'x' has a decimal comma and '1.5' a decimal point;"
-        " use one sign in all rows, or choose one with --decimal" in mixed
-    )
+    assert told(mixed, "decimal sign", "x") == {"1,5", "x", "1.5", "--decimal"}
 
 
 @pytest.mark.parametrize(
-    ("more", "sentence"),
+    ("more", "question", "names"),
     [
-        ({"bmi": lambda i: "" if i % 5 < 2 else i}, "column 'bmi' is empty in 40% of the rows, more than 30%; fill it"),
-        (
-            {"bmi": lambda i: "low" if i == 7 else i},
-            "holds numbers, but 'low' in line 9; put a number or nothing",
-        ),
-        ({"bmi": lambda i: "inf" if i == 7 else i / 2}, "holds numbers, but 'inf' in line 9"),
-        ({"label": lambda i: "ill"}, "column 'label' says 'ill' in every row; two classes or more are needed"),
-        ({"label": lambda i: ""}, "column 'label' is empty; choose the column that holds the label"),
-        ({"label": lambda i: "" if i % 5 < 2 else "ab"[i % 2]}, "column 'label' is empty in 40% of the rows"),
-        ({"label": lambda i: i / 3}, "has 40 different values, too many for classes; group them into"),
-        (
-            {"label": lambda i: ["AA", "aa", "Aa"][i % 3]},
-            "column 'label' has the classes 'AA' and 'Aa';"
-            " if they are the same class, add --read label:Aa=AA; if not, rename one",
-        ),
-        ({"age": lambda i: 5}, "no column other than 'label' can be a feature"),
+        ({"bmi": lambda i: "" if i % 5 < 2 else i}, ("mostly empty", "bmi"), {"40", "30", "--leave-out"}),
+        ({"bmi": lambda i: "low" if i == 7 else i}, ("words", "bmi", 9), {"low", "--read"}),
+        ({"bmi": lambda i: "inf" if i == 7 else i / 2}, ("words", "bmi", 9), {"inf"}),
+        ({"label": lambda i: ["AA", "aa", "Aa"][i % 3]}, ("spelling", "label"), {"AA", "Aa", "--read"}),
     ],
 )
-def test_each_mistake_gets_one_sentence_with_the_fix(tmp_path, more, sentence):
-    assert sentence in refusal(tmp_path, more)
+def test_a_question_names_its_cause_and_the_option_that_answers_it(tmp_path, more, question, names):
+    assert questions(tmp_path, more) == {question}
+    assert names <= named(refusal(tmp_path, more))
+
+
+@pytest.mark.parametrize(
+    ("more", "field", "names"),
+    [
+        ({"label": lambda i: "ill"}, "data.label", {"label", "ill"}),
+        ({"label": lambda i: ""}, "data.label", {"label"}),
+        ({"label": lambda i: "" if i % 5 < 2 else "ab"[i % 2]}, "data.label", {"label", "40"}),
+        ({"label": lambda i: i / 3}, "data.label", {"label", "40", "256", "--classes"}),
+        ({"age": lambda i: 5}, "data.csv", {"label"}),
+    ],
+)
+def test_a_table_without_classes_or_features_is_refused(tmp_path, more, field, names):
+    error = refusal(tmp_path, more)
+    assert (error.field, named(error)) == (field, names)
 
 
 @pytest.mark.parametrize("said", [{"leave_out": ("agee",)}, {"keep": ("agee",)}, {"label": "labell"}])
 def test_an_unknown_column_gets_the_nearest_name_as_a_suggestion(tmp_path, said):
     near = "label" if "label" in said else "age"
-    assert f"did you mean {near!r}? the columns are age, label" in refusal(tmp_path, **said)
+    error = refusal(tmp_path, **said)
+    assert (error.field, near in named(error)) == (f"data.{next(iter(said))}", True)
 
 
 def test_too_few_rows_are_refused(tmp_path):
     path = tmp_path / "few.csv"
     path.write_text("a,label\n" + "1,x\n2,y\n" * 4)
-    with pytest.raises(ConfigurationError, match=r"8 rows with a label; 10 or more are needed"):
+    with pytest.raises(ConfigurationError, match=r"^data.csv: 8 rows\b.* 10 "):
         user_tables.load(path, label="label")
 
 
@@ -237,11 +234,12 @@ def test_spaces_around_labels_are_ignored_and_given_classes_match_every_spelling
     assert trimmed.label_space.classes == ("Yes", "no")
     spelt = loaded(tmp_path, {"label": lambda i: ["Yes", "yes ", "no", " NO"][i % 4]}, classes=("no", "yes"))
     assert spelt.labels[:4].tolist() == [1, 1, 0, 0]
-    assert not any(note.startswith("classes") for note in spelt.notes)
-    text = refusal(tmp_path, {"label": lambda i: ["yes", "no", "maybe"][i % 3]}, classes=("no", "yes"))
-    assert text == "data.classes: 'maybe' in column 'label' is not one of no, yes; correct it, or add it"
-    assert "differ only in case" in refusal(tmp_path, classes=("No", "no"))
-    assert "a class is named twice" in refusal(tmp_path, classes=("no", "no"))
+    assert (("classes", "label") in noted(trimmed), ("classes", "label") in noted(spelt)) == (True, False)
+    asked = refusal(tmp_path, {"label": lambda i: ["yes", "no", "maybe"][i % 3]}, classes=("no", "yes"))
+    assert (asked.field, told(asked, "unknown class", "label")) == ("data.classes", {"maybe", "label"})
+    for twice in (("No", "no"), ("no", "no")):
+        error = refusal(tmp_path, classes=(*twice, "yes"))
+        assert (type(error), error.field) == (ConfigurationError, "data.classes")
 
 
 def test_numeric_classes_are_sorted_and_their_spelling_is_ignored(tmp_path):
@@ -258,7 +256,7 @@ def test_rows_without_a_label_take_no_part(tmp_path):
     found = loaded(tmp_path, {"label": lambda i: "" if i < 4 else "ab"[i % 2]})
     assert len(found) == ROWS - 4
     assert found.features[0, 0] == 20 + 4 * 7 % 31
-    assert "4 rows without a label in 'label' take no part" in found.notes
+    assert told(found, "no label", "label") == {"4", "label"}
 
 
 def test_warnings_depend_on_names_and_features_only(tmp_path):
@@ -271,29 +269,25 @@ def test_warnings_depend_on_names_and_features_only(tmp_path):
     swapped = loaded(tmp_path, {**more, "label": lambda i: "no" if i % 3 else "yes"})
     assert found.notes == swapped.notes
     assert (found.labels != swapped.labels).all()
-    notes = "\n".join(found.notes)
-    assert "'label_code' contains the name of the label column" in notes
-    assert "'name' may identify a person" in notes
-    assert "'patient_number' repeats, up to 4 rows for one value" in notes
+    assert warnings(found) == [{"name"}, {"label_code"}, {"patient_number", "4"}]
 
 
 def test_one_gap_is_written_in_the_singular(tmp_path):
     gaps = {"label": lambda i: "" if i == 4 else "ab"[i % 2], "bmi": lambda i: "NA" if i == 3 else 20 + i % 5}
-    notes = loaded(tmp_path, gaps).notes
-    assert "1 row without a label in 'label' takes no part" in notes
-    assert "'bmi': 1 gap filled with the median, and marked in a column" in notes
+    notes = " ".join(loaded(tmp_path, gaps).notes)
+    assert ("1 row " in notes, "1 gap " in notes) == (True, True)
 
 
 def test_rows_that_are_alike_are_counted(tmp_path):
     found = loaded(tmp_path, {"age": lambda i: i % 10})
-    assert any(note.startswith("30 rows have the features of an earlier row:") for note in found.notes)
+    assert warnings(found) == [{"30"}]
 
 
 def test_only_the_check_that_reads_labels_finds_a_column_that_reveals_them(tmp_path):
     found = loaded(tmp_path, {"code": lambda i: "x" if i % 3 else "y", "noise": lambda i: i * 13 % 17})
     [line] = user_tables.diagnostics(found.features, found.names, found.labels)
-    assert line.startswith("'code=y' alone reveals the label of 100% of the rows")
-    assert not any("tells the label of" in note for note in found.notes)
+    assert named(line) == {"code=y", "100"}
+    assert not any("code=y" in note for note in found.notes)
     shuffled = np.random.default_rng(1).permutation(found.labels)
     assert user_tables.diagnostics(found.features, found.names, shuffled) == []
 
@@ -344,10 +338,10 @@ def test_a_frame_is_understood_as_a_file_is(tmp_path):
     assert found.names == ("age", "sex=m", "bmi", "bmi missing")
     assert (len(found), found.label_space.classes) == (ROWS - 1, ("no", "yes"))
     assert found.features[9].tolist() == [20 + 70 % 31, 0, 22.5, 1]
-    assert "left out 'row': an identifier (--keep row if it is not one)" in found.notes
-    with pytest.raises(ConfigurationError, match=r"^X: column 'bmi' holds numbers, but 'low' in row 3;"):
+    assert ("left out", "row") in noted(found)
+    with pytest.raises(ConfigurationError, match=r"^X: .*'bmi'.*'low'.*row 3\b"):
         user_tables.from_arrays(frame.assign(bmi=[1.5, 2.5, "low", 3.5] * 10), labels)
-    with pytest.raises(ConfigurationError, match=r"^X: column 'bmi' is empty in 50%"):
+    with pytest.raises(ConfigurationError, match=r"^X: .*'bmi'.*50%"):
         user_tables.from_arrays(frame.assign(bmi=[None, 1.0] * 20), labels)
 
 
@@ -382,16 +376,15 @@ def test_any_file_is_read_or_refused_in_one_sentence(tmp_path):
 
 def test_dates_as_numbers_of_a_spreadsheet_are_noted(tmp_path):
     found = loaded(tmp_path, {"visit": lambda i: 45301 + i % 9, "income": lambda i: 40_000 + i % 7 * 2000})
-    notes = [note for note in found.notes if "dates of a spreadsheet" in note]
-    assert len(notes) == 1
-    assert notes[0].startswith("'visit': 45301 to 45309 can be dates of a spreadsheet, 2024-01-10 to 2024-01-18;")
+    assert {"45301", "45309", "2024-01-10", "2024-01-18"} <= told(found, "dates", "visit")
+    assert ("dates", "income") not in noted(found)
 
 
 def test_a_damaged_letter_in_utf_8_is_named_and_not_taken_for_another_encoding(tmp_path):
     path = table(tmp_path, {**BASE, "city": lambda i: ["Köln", "Zürich"][i % 2]})
     whole = path.read_bytes()
     path.write_bytes(whole.replace("Zürich".encode(), b"Z\xfcrich", 1))
-    with pytest.raises(ConfigurationError, match="line 3 has a byte that is not UTF-8"):
+    with pytest.raises(ConfigurationError, match=r"line 3\b.*--encoding"):
         user_tables.load(path, label="label")
     path.write_bytes(whole.decode().encode("cp1252"))
     assert "city=Zürich" in user_tables.load(path, label="label").names

@@ -5,6 +5,7 @@ import io
 import zipfile
 
 import pytest
+from contracts.tables import named
 
 from p2p_labeldp.data import user_tables
 from p2p_labeldp.data.user_tables import Choices, file_kinds
@@ -81,7 +82,7 @@ def test_compressed_text_is_read(tmp_path):
     check(tmp_path / "t.zip")
     with zipfile.ZipFile(tmp_path / "t.zip", "a") as archive:
         archive.writestr("two.csv", TEXT)
-    assert "holds 'one.csv', 'two.csv'; choose one with --sheet NAME" in refused(tmp_path / "t.zip")
+    assert named(refused(tmp_path / "t.zip")) == {"t.zip", "one.csv", "two.csv", "--sheet"}
     check(tmp_path / "t.zip", sheet="two.csv")
 
 
@@ -90,11 +91,11 @@ def test_the_sheet_with_the_label_is_read(tmp_path):
     about, data = ([("made by", "hand"), ("in", 2026)], "B2"), ([NAMES, *ROWS], "C41")
     check(workbook(tmp_path / "one.xlsx", {"Data": data}))
     found = check(workbook(tmp_path / "two.xlsx", {"About": about, "Data": data}))
-    assert found.findings[0].text == "sheet 'Data' is read; the workbook has 2 sheets"
+    assert (found.findings[0].kind, named(found.findings[0].text)) == ("layout", {"Data", "2"})
     book = workbook(tmp_path / "three.xlsx", {"2025": data, "2026": data})
-    assert "2 sheets hold tables: '2025', '2026'; choose one with --sheet NAME" in refused(book)
+    assert named(refused(book)) == {"2", "2025", "2026", "--sheet"}
     check(book, sheet="2026")
-    assert "data.sheet: '2027' given; the sheets are 2025, 2026" in refused(book, sheet="2027")
+    assert named(refused(book, sheet="2027")) == {"2027", "2025", "2026"}
 
 
 def test_numbers_of_a_workbook_are_no_question(tmp_path):
@@ -133,21 +134,21 @@ def test_files_that_would_fill_memory_are_refused_early(tmp_path, monkeypatch):
         for _ in range(80):
             file.write(b"1,x\n" * (1 << 18))
     (tmp_path / "t.gz").write_bytes(packed.getvalue())
-    assert "unpacks to more than 200 times its size" in refused(tmp_path / "t.gz")
+    assert str(file_kinds.MAX_RATIO) in named(refused(tmp_path / "t.gz"))
     (tmp_path / "line.csv").write_bytes(b"a,state\n" + b"1," * (9 << 20))
-    assert "a line is longer than 8 MiB" in refused(tmp_path / "line.csv")
+    assert "8 MiB" in refused(tmp_path / "line.csv")
     monkeypatch.setattr("p2p_labeldp.data.user_tables.records.MAX_CELLS", 100)
     (tmp_path / "rows.csv").write_text(TEXT)
-    assert "40 rows of 3 columns; the maximum for so many columns is 33 rows" in refused(tmp_path / "rows.csv")
+    assert named(refused(tmp_path / "rows.csv")) == {"40", "3", "33"}
 
 
 @pytest.mark.parametrize(
     ("start", "remedy"),
     [
         (b"SQLite format 3\0", "sqlite3 -header -csv"),
-        (gzip.compress(b"X\n\0\0\0\3", mtime=0), "in R: write.csv(readRDS(FILE)"),
-        (b"\xef\xbb\xbf<!DOCTYPE html><table>", "open it in a spreadsheet"),
-        (b"PAR1" + bytes(20), "is damaged"),
+        (gzip.compress(b"X\n\0\0\0\3", mtime=0), "write.csv(readRDS(FILE)"),
+        (b"\xef\xbb\xbf<!DOCTYPE html><table>", "spreadsheet"),
+        (b"PAR1" + bytes(20), "damaged"),
     ],
 )
 def test_an_unsupported_file_is_refused_with_a_way_to_export_it(tmp_path, start, remedy):
