@@ -9,8 +9,8 @@ Claims, at epsilon 1 and as means of 8 seeds:
 
     python benchmarks/risk_models.py [FOLDER] [--tables NAME ...] [--mechanisms KEY ...] [--seeds 8] [--shuffle]
 
-FOLDER has the real tables as NAME.csv.gz; docs/benchmarks.md names their sources. Without it, only the bundled and the
-generated tables are used. The exit status is 1 if a claim fails, apart from the known misses.
+FOLDER has real tables as NAME.csv.gz; docs/benchmarks.md names their sources. Those that it lacks are left out. The
+exit status is 1 if a claim fails, apart from the known misses.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ from p2p_labeldp.experiment import suggested_clusters
 from p2p_labeldp.learning.erm import l2_penalty
 
 REAL = {"flchain": "died", "thyroid": "hypothyroid", "bank": "subscribed", "census": "high_income", "heart": "disease"}
+REAL |= {"nwtco": "relapse", "nafld": "died", "rotterdam": "died", "mgus": "died", "default": "default"}
 OTHERS = ("cancer", "nines", "skewed", "wards")
 AUC_LOSS = {"resampling": 0.03, "masked_feature_sums": 0.015}
 KNOWN = {("cancer", "slope"), ("nines", "AUC")}  # misses that docs/benchmarks.md explains
@@ -95,7 +96,8 @@ def main() -> int:
     given = parser.parse_args()
     print(f"{'':28} no privacy    AUC  risk/share  slope  flagged: cases  others  useful")
     failed = False
-    for name in given.tables or [*(REAL if given.folder else ()), *OTHERS]:
+    present = [name for name in REAL if given.folder and (given.folder / f"{name}.csv.gz").exists()]
+    for name in given.tables or [*present, *OTHERS]:
         table = table_of(name, given.folder)
         for mechanism in given.mechanisms:
             trials = []

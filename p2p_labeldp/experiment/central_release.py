@@ -104,11 +104,10 @@ def _summed_terms(
 ) -> tuple[Integers, LabelSums]:
     """Releases the noisy sum of the terms of class 1. Returns labels drawn from the fitted risks, and the sum."""
     terms = Terms.of(features)(features)
-    rows = (GRID * directions(terms)).astype(np.int64)  # rounds towards 0, so no norm grows
+    variance = len(terms) * mechanism.share_variance / GRID**2
+    rows = (GRID * directions(terms, variance)).astype(np.int64)  # rounds towards 0, so no norm grows
     [totals] = mechanism.release(rows, labels, ShareWords(seed))
-    sums = LabelSums(
-        weights=rows.T / GRID, totals=totals / GRID, variance=len(rows) * mechanism.share_variance / GRID**2
-    )
+    sums = LabelSums(weights=rows.T / GRID, totals=totals / GRID, variance=variance)
     fitted, public = sums.fit(terms), randomness.numpy_generator(0, randomness.Stream.DATA, 4)
     drawn = public.random(len(rows)) < expit(fitted[0] + terms @ fitted[1:])  # needs no secret
     return drawn.astype(np.int64), replace(sums, coefficients=fitted)

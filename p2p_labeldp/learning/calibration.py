@@ -15,7 +15,10 @@ from p2p_labeldp.learning.terms import Floats
 
 _RARE = 0.2  # estimated share of a class below which a threshold of 1/2 would miss most of its rows
 _SPECIFICITY = 0.9  # share of the other class that is expected to stay below the threshold of a rare class
-_SLOPE_PRIOR, _LEAST_SLOPE = 4.0, 1e-3  # for a standardised score; a positive slope keeps the ranks
+_LEAST_SLOPE = 1e-3  # a positive slope keeps the ranks
+_SLOPE_PRIOR, _WIDE_PRIOR = 4.0, 100.0
+"""Variances of the slope of a standardised score. Counts of clusters that are nearly pure fit any large slope, so they
+need the narrow prior. Sums of features determine the slope, and a narrow prior would make clear cases look doubtful."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,7 +41,8 @@ class Calibration:
     def of(cls, scores: Floats, sums: LabelSums) -> Calibration:
         """Fits intercept and slope to what was released about the rows with these ``scores``; sets the threshold."""
         mean, scale = float(scores.mean()), max(float(scores.std()), 1e-6)
-        intercept, slope = sums.fit((scores[:, None] - mean) / scale, _SLOPE_PRIOR).tolist()
+        prior = _WIDE_PRIOR if isinstance(sums.weights, np.ndarray) else _SLOPE_PRIOR
+        intercept, slope = sums.fit((scores[:, None] - mean) / scale, prior).tolist()
         if slope < _LEAST_SLOPE:
             intercept, slope = float(sums.fit(np.zeros((len(scores), 1)))[0]), _LEAST_SLOPE
         intercept, slope = intercept - slope * mean / scale, slope / scale

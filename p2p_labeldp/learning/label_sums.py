@@ -23,7 +23,7 @@ _INTERCEPT_PRIOR = 25.0  # variance; it allows a share of cases down to about 1 
 _SCORE_PRIOR = 2.0  # variance of the log odds among the rows that is expected before any total is seen
 _MOST_STEPS, _MOST_HALVINGS = 40, 12
 _SETTLED = 2e-3  # root mean square change of the log odds at which the steps end
-_SOFTENING = 0.3  # share of the mean variance that is added in all directions before whitening
+_SPREAD = 0.08  # variance p (1 - p) of a label that is expected before any total is seen
 _CONSTANT = 0.3  # weight for the intercept, as a share of the typical norm of the other weights
 _BLOCK = 20_000  # rows whose weighted copy is in memory at once
 
@@ -117,17 +117,23 @@ class LabelSums:
         return np.column_stack([labels, slopes]), np.linalg.inv(covariance)
 
 
-def directions(terms: Floats) -> Floats:
+def directions(terms: Floats, variance: float) -> Floats:
     """Returns each row's weights in a sum of features: vectors of norm 1, shape (n, 1 + t), for centred ``terms``.
 
-    The noise of the sum is the same in all directions, and would drown those in which the terms vary little. So the
-    terms are partly whitened. The first entry is for the intercept. The norm only weights a row: the model stays linear
-    in the terms.
+    The noise of the sum has the same ``variance`` in all directions, so the norm is a budget. It is shared among the
+    principal directions of the terms by water-filling, which minimises the expected squared error of the log odds under
+    the prior of ``LabelSums.fit``. Many rows can afford to whiten the terms. Few rows spend all on the main directions.
+
+    The first entry is for the intercept. The norm only weights a row: the model stays linear in the terms.
     """
     values, vectors = np.linalg.eigh(terms.T @ terms / len(terms))
-    softened = values + _SOFTENING * values.mean() + 1e-12
-    constant = _CONSTANT * np.sqrt(max((values / softened).sum(), 1e-12))
-    rows = np.column_stack([np.full(len(terms), constant), terms @ (vectors / np.sqrt(softened) @ vectors.T)])
+    values, vectors = np.maximum(values[::-1], 1e-12), vectors[:, ::-1]
+    labels = len(terms) * _SPREAD  # variance that the labels alone give to a sum with the whole budget
+    widths = variance / labels / (1 + labels * _SCORE_PRIOR * values / values.sum())
+    level = np.max(np.cumsum(widths * values) / (1 + np.cumsum(widths)))
+    shares = widths * np.maximum(values / level - 1, 0)  # they add up to 1
+    scaled = terms @ (vectors * np.sqrt(shares / values) @ vectors.T)
+    rows = np.column_stack([np.full(len(terms), _CONSTANT), scaled])
     rows /= np.linalg.norm(rows, axis=1, keepdims=True)
     return rows
 
