@@ -8,6 +8,6 @@
 - ``protocol``: messages and state machines of learner and peers
 - ``engines``: three ways to run the rounds
 - ``result``: accuracy and guarantees of a run
-"""
 
-from __future__ import annotations
+Every class and function raises ``ConfigurationError`` for a number outside its range.
+"""

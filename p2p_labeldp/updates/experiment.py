@@ -33,14 +33,7 @@ from p2p_labeldp.updates.accounting.epsilon import (
     side_by_side,
 )
 from p2p_labeldp.updates.engines import population, virtual
-from p2p_labeldp.updates.engines.interface import (
-    PUBLIC_SEED,
-    FederationTerms,
-    Trained,
-    UpdateStudy,
-    compute_of,
-    standardised,
-)
+from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, FederationTerms, Trained, UpdateStudy, standardised
 from p2p_labeldp.updates.engines.masked import MaskedRun
 from p2p_labeldp.updates.mechanisms.masked_average import MaskedAverage
 from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
@@ -64,10 +57,8 @@ class Prepared:
     """A run that is ready to start.
 
     Args:
-        config: Configuration of the run.
         engine: One of ``ENGINES``.
         split: Training rows, one per peer, and held-out rows.
-        model: Model to train.
         mechanism: Mechanism with which each peer privatises its update.
         planned: Inputs of privacy accounting: population, sampling rate, number of rounds and clipping norm.
         noise: Noise that the central target requires, and noise that is used.
@@ -184,7 +175,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
         masked = masking.average_of(config, planned, dimension=model.dimension, sigma=noise.sigma)
     shift, scale = _public_scale(split.test_features)
     busy = table.named(engine).has_processes
-    terms = FederationTerms(
+    parameters = FederationTerms(
         model=chosen.model,
         classes=split.label_space.classes,
         shift=tuple(shift.tolist()),
@@ -216,7 +207,7 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
         shrunk_share=0.0 if chosen.masked else shrunk_share(mechanism, planned.projection),
         masked=masked,
         study=UpdateStudy(
-            terms=terms,
+            terms=parameters,
             features=split.train_features,
             labels=split.train_labels.astype(np.int64),
             seed=seed,
@@ -241,11 +232,7 @@ def _public_scale(held_out: npt.NDArray[np.float64]) -> tuple[Vector, Vector]:
 
 
 def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event: None) -> Trained:
-    """Runs the rounds.
-
-    Args:
-        prepared: Run to execute.
-        on_fact: Called with each event. The processes engine calls it while the run is going on.
+    """Runs the rounds, and calls ``on_fact`` with each event. The processes engine does so while the run goes on.
 
     Raises:
         TransportError: The processes could not be started.
@@ -325,14 +312,9 @@ def accuracy(prepared: Prepared, parameters: Vector) -> float:
 
 def non_private(prepared: Prepared) -> Vector:
     """Trains the same model without privacy, as a baseline: clipped updates of the same cohorts, and no noise."""
-    study, terms = prepared.study, prepared.study.terms
-    assert study.seed is not None
-    manifest = terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
+    peers = population.SeededPeers(prepared.study)
     parameters = prepared.model.initial(PUBLIC_SEED)
-    for number in range(terms.rounds):
-        words = randomness.bulk_sampling_words(study.seed, 0, len(study), number)
-        total = np.zeros_like(parameters)
-        for i in np.flatnonzero(population.sampled(words, manifest)).tolist():
-            total += compute_of(terms, prepared.model, *study.rows_of(i))(parameters)
-        parameters = manifest.step(parameters, total / prepared.planned.expected_cohort)
+    for number in range(prepared.planned.rounds):
+        total = sum((peers.update(i, parameters) for i in peers.cohort(number)), np.zeros_like(parameters))
+        parameters = peers.manifest.step(parameters, total / prepared.planned.expected_cohort)
     return parameters

@@ -27,15 +27,13 @@ from dataclasses import dataclass
 from typing import Protocol
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.auditing import ranges
 from p2p_labeldp.auditing.lower_bound import CONFIDENCE, clopper_pearson_low
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
+from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.spherical_cap import cap
-
-Vector = npt.NDArray[np.float64]
 
 MAX_SETS = 1000
 """Largest number of sets in a dictionary. Each guess is compared with each set."""
@@ -94,12 +92,7 @@ def attack_direction(
     Args:
         mechanism: Mechanism under attack. Its inputs are unit vectors.
         alpha: Euclidean distance between guess and truth, both unit vectors, that counts as a breach.
-        trials: Number of guesses.
-        rng: Source of the true directions and releases.
-        participations: Number of releases for each guess.
-
-    Raises:
-        ConfigurationError: A number is out of range.
+        participations: Number of releases for each of the ``trials`` guesses.
     """
     check_number(alpha, "alpha", above=0)
     _check_counts(trials, participations)
@@ -159,12 +152,10 @@ def attack_dictionary(
         mechanism: Mechanism under attack. Its input has one sign per dictionary word, positive for words in the set.
         members: Number of words in a set.
         wrong: Wrong words in the guess that still count as a breach.
-        trials: Number of guesses.
-        rng: Source of the true sets and releases.
-        participations: Number of releases for each guess.
+        participations: Number of releases for each of the ``trials`` guesses.
 
     Raises:
-        ConfigurationError: A number is out of range. In particular, there are more than ``MAX_SETS`` sets.
+        ConfigurationError: There are more than ``MAX_SETS`` sets.
     """
     words = mechanism.dimension
     check_integer(members, "members", least=0, most=words)

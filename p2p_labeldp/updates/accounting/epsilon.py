@@ -63,9 +63,6 @@ class Rounds:
         sampling_rate: q, the probability that a peer takes part in a round; above 0 and at most 1.
         rounds: Number of rounds, T.
         projection: Norm rho to which reports are clipped, above 0.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     population: int
@@ -120,7 +117,7 @@ class Rounds:
         """Returns the noise's standard deviation for a target. Its epsilon is at most 0.2% below ``epsilon``.
 
         Raises:
-            ConfigurationError: A number is out of range, or the target requires a noise multiplier above 1,000.
+            ConfigurationError: The target requires a noise multiplier above 1,000.
         """
         check_target(epsilon, "epsilon")
         check_supported_delta(delta)
@@ -170,13 +167,9 @@ _NO_GUARANTEE = Guarantee(view="models", epsilon=math.inf, delta=0.0, method="no
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SideBySide:
-    """Noise that a target epsilon requires and noise that is actually used, each with its guarantee.
+    """Standard deviation that a target epsilon requires, ``honest_sigma``, and the ``sigma`` that is actually used.
 
-    Args:
-        honest_sigma: Standard deviation that meets the target.
-        honest: Its guarantee.
-        sigma: Standard deviation that is used.
-        stated: Guarantee of the noise that is used.
+    ``honest`` and ``stated`` are their guarantees.
     """
 
     honest_sigma: float
@@ -191,18 +184,13 @@ class SideBySide:
 
 
 def side_by_side(rounds: Rounds, *, epsilon: float, delta: float, sigma: float | None = None) -> SideBySide:
-    """Compares the sigma that a target requires with the sigma that is used.
+    """Compares the sigma that the target (``epsilon``, ``delta``) requires with the ``sigma`` that is used.
 
-    Args:
-        rounds: The planned rounds.
-        epsilon: Target for the central epsilon.
-        delta: Delta of both guarantees.
-        sigma: Standard deviation that is used. By default the required one; 0 means no noise, which guarantees nothing.
+    By default the required sigma is used. 0 means no noise, which guarantees nothing.
     """
     needed = rounds.sigma_for(epsilon=epsilon, delta=delta)
     honest = rounds.guarantee(sigma=needed, delta=delta)
-    if sigma is None:
-        return SideBySide(honest_sigma=needed, honest=honest, sigma=needed, stated=honest)
+    sigma = needed if sigma is None else sigma
     stated = rounds.guarantee(sigma=sigma, delta=delta) if sigma != 0 else _NO_GUARANTEE
     return SideBySide(honest_sigma=needed, honest=honest, sigma=sigma, stated=stated)
 
@@ -215,9 +203,6 @@ class PeerLedger:
         epsilon: Epsilon of one report, for direction and length together.
         participations: Number of reports so far.
         budget: Largest total epsilon that the peer allows; None: no limit.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     epsilon: float
@@ -282,12 +267,9 @@ def shrunk_share(mechanism: Separated, projection: float, radius: float | None =
     """Returns the probability that a report exceeds norm rho and is clipped, which biases the average.
 
     Args:
-        mechanism: Mechanism of the peers. All outputs of its direction must have the same norm.
+        mechanism: Mechanism of the peers. All outputs of its direction must have the same norm, unlike PrivUnitG's.
         projection: Norm rho to which reports are clipped.
         radius: Norm of the update; by default the norm for which clipping is most probable.
-
-    Raises:
-        ConfigurationError: Outputs of the direction have different norms (PrivUnitG), or a number is out of range.
     """
     check_number(projection, "projection", above=0)
     length = mechanism.direction.output_norm

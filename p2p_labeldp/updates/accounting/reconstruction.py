@@ -39,9 +39,6 @@ def log_sphere_prior(*, dimension: int, alpha: float, on_sphere: bool = True) ->
         on_sphere: Whether the estimate is a unit vector too. It then succeeds if its cosine with the direction is at
             least 1 - alpha^2/2. Otherwise the best estimate lies inside the sphere, and needs a cosine of
             sqrt(1 - alpha^2).
-
-    Raises:
-        ConfigurationError: ``dimension`` or ``alpha`` is out of range.
     """
     check_dimension(dimension)
     check_number(alpha, "alpha", above=0)
@@ -69,9 +66,6 @@ def log_dictionary_prior(*, size: int, members: int, wrong: int) -> float:
         size: N, words in the dictionary, up to 10^6.
         members: m, words in the subset, up to 10^4.
         wrong: h, wrong members that still count as a breach. Every guess is a breach if h >= m.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
     size = check_integer(size, "size", least=1, most=MAX_DICTIONARY)
     members = check_integer(members, "members", least=0, most=min(size, MAX_MEMBERS))
@@ -93,10 +87,6 @@ class ReconstructionBound:
     Args:
         log_prior: Log-probability that the best guess succeeds before any release; at most 0.
         epsilon: Epsilon of one release: for ``separated``, that of direction and length together.
-        participations: Number of releases.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     log_prior: float
@@ -153,8 +143,7 @@ def largest_epsilon(*, log_prior: float, success: float, participations: int = 1
         participations: Number of releases with that epsilon.
 
     Raises:
-        ConfigurationError: A number is out of range. In particular, no epsilon helps if the prior is already as large
-            as ``success``.
+        ConfigurationError: No epsilon helps, because the prior is already as large as ``success``.
     """
     check_number(log_prior, "log_prior", most=0)
     check_integer(participations, "participations", least=1, most=10**9)

@@ -5,5 +5,3 @@
 - ``virtual``: the state machines on a simulated network
 - ``launcher``: one process for each peer, started by ``zygote``; ``learner`` and ``peers`` run on real connections
 """
-
-from __future__ import annotations

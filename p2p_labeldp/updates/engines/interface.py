@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Annotated, Literal
 
 import msgspec
@@ -118,11 +119,7 @@ def compute_of(
     local = LocalUpdate(
         model=model, max_radius=manifest.max_radius, steps=manifest.local_steps, rate=manifest.local_rate
     )
-
-    def compute(parameters: Vector) -> Vector:
-        return local.compute(parameters, rows, own)
-
-    return compute
+    return partial(local.compute, features=rows, labels=own)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -130,7 +127,6 @@ class UpdateStudy:
     """Input of an engine: the parameters of a run of private updates, and the data of all peers.
 
     Args:
-        terms: Public parameters of the run.
         features: One row for each peer, shape (n, d).
         labels: One label for each peer, shape (n,).
         seed: Seed of all random choices; None if each party has a secret instead.
@@ -179,12 +175,7 @@ class ContributorSpec(msgspec.Struct, frozen=True, kw_only=True):
     def contributor(
         self, opened: OpenedFederation, *, keys: KeyRing, earlier: Iterable[ContributedAs] = ()
     ) -> Contributor:
-        """Creates the peer's state machine.
-
-        Args:
-            opened: Verified manifest.
-            keys: Keys of the peer.
-            earlier: Earlier releases of its data, which the budget also covers.
+        """Creates the peer's state machine. Its budget also covers the ``earlier`` releases of its data.
 
         Raises:
             ConfigurationError: The manifest names an unknown model, or one of another size.
@@ -261,7 +252,6 @@ class Trained:
     """Result of an engine.
 
     Args:
-        model: Result of the learner.
         facts: All events, in the order in which they became known.
         messages: Number of sent messages; None for an engine without messages.
         bytes: Bytes sent over a network; None for an engine without a network.

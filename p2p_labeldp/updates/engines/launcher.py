@@ -17,11 +17,7 @@ from p2p_labeldp.updates.engines.learner import Order
 
 
 def play(study: UpdateStudy, *, on_fact: OnFact = lambda _event: None) -> Trained:
-    """Runs all rounds with real processes.
-
-    Args:
-        study: Input of the run.
-        on_fact: Called with each event as it arrives.
+    """Runs all rounds with real processes, and calls ``on_fact`` with each event as it arrives.
 
     Raises:
         TransportError: The learner or the zygote did not start, or crashed.

@@ -34,6 +34,7 @@ from p2p_labeldp.network.host import Host, Sink
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.learner import MAX_CONNECTIONS, TOTAL_RATE
 from p2p_labeldp.network.shared_clock import SharedClock
+from p2p_labeldp.network.stop_signals import first_of
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
@@ -68,8 +69,6 @@ async def serve(
     """Opens a run, or continues an interrupted one, and serves it until every peer has the model or ``stopped`` is set.
 
     Args:
-        terms: Parameters of the run.
-        keys: Keys of the learner.
         coins: Source of the noise.
         host: Host that is already listening.
         stopped: Ends the run early. The model is then that of the last finished round.
@@ -79,13 +78,10 @@ async def serve(
         ConfigurationError: The saved run has other parameters, or its state is damaged.
     """
     log = [] if store is None else store.facts()
-    aggregator, elapsed = _aggregator(terms, keys=keys, coins=coins, log=log, store=store)
+    aggregator, elapsed = _aggregator(terms, keys=keys, choices=coins, log=log, store=store)
     host.start(aggregator, elapsed=elapsed)
-    waits = [asyncio.ensure_future(host.finished()), asyncio.ensure_future(stopped.wait())]
-    await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
-    for wait in waits:
-        wait.cancel()
-    if host.broken is not None:
+    await first_of(host.finished(), stopped.wait())
+    if host.broken is not None:  # it broke while it was being stopped
         raise OSError(host.broken)
     if not stopped.is_set():
         until = host.now + LINGER_SECONDS
@@ -95,21 +91,21 @@ async def serve(
 
 
 def _aggregator(
-    terms: FederationTerms, *, keys: Keys, coins: RoundRandomness, log: list[Event], store: Sink | None
+    parameters: FederationTerms, *, keys: Keys, choices: RoundRandomness, log: list[Event], store: Sink | None
 ) -> tuple[Aggregator, float]:
     """Returns the state machine of a new run or of the saved one, and the seconds since it was opened."""
-    secret, envelope = _opened(log)
-    if envelope is None:
-        log = []
-        secret = os.urandom(SEED_BYTES)
-        manifest = terms.manifest(run_key=Keys(secret).sealing_public, opened=time.time())
-        envelope = sign_manifest(manifest, keys)
+    saved: RunClosed | RunOpened | None = next((event for event in log if isinstance(event, RunClosed)), None)
+    saved = saved or next((event for event in log if isinstance(event, RunOpened)), None)
+    if saved is None:
+        log, secret = [], os.urandom(SEED_BYTES)
+        manifest = parameters.manifest(run_key=Keys(secret).sealing_public, opened=time.time())
+        saved = RunOpened(peer="learner", manifest=sign_manifest(manifest, keys), run_secret=secret)
         if store is not None:
-            store(RunOpened(peer="learner", manifest=envelope, run_secret=secret))
-    closed = any(isinstance(event, RunClosed) for event in log)  # the run's key is then erased
+            store(saved)
+    run_keys = Keys(saved.run_secret if isinstance(saved, RunOpened) else bytes(SEED_BYTES))  # a closed run has no key
     try:
-        opened = open_federation(envelope, keys=keys, learner=keys.peer_id)
-        if not closed and Keys(secret).sealing_public != opened.manifest.run_key:
+        opened = open_federation(saved.manifest, keys=keys, learner=keys.peer_id)
+        if isinstance(saved, RunOpened) and run_keys.sealing_public != opened.manifest.run_key:
             raise MalformedMessage("the saved key belongs to another run")
         for event in log:
             if isinstance(event, Checkpoint):
@@ -122,33 +118,21 @@ def _aggregator(
             field="--state",
         ) from exc
     manifest = opened.manifest
-    given = terms.manifest(run_key=manifest.run_key, opened=manifest.opened, nonce=manifest.nonce)
-    if given != manifest:
+    if parameters.manifest(run_key=manifest.run_key, opened=manifest.opened, nonce=manifest.nonce) != manifest:
         raise ConfigurationError(
             "the state file holds a run with other parameters; use that run's configuration or another state file",
             field="--state",
         )
     aggregator = Aggregator(
-        envelope=envelope,
+        envelope=saved.manifest,
         opened=opened,
         initial=model_of(manifest).initial(PUBLIC_SEED),
         keys=keys,
-        run_keys=Keys(secret),
-        randomness=coins,
+        run_keys=run_keys,
+        randomness=choices,
         log=log,
     )
     return aggregator, max(time.time() - manifest.opened, 0.0, *(event.at for event in log))
-
-
-def _opened(log: list[Event]) -> tuple[bytes, bytes | None]:
-    """Returns the saved secret of the run's key (zeros once the run is over) and the manifest (None for a new run)."""
-    for event in log:
-        if isinstance(event, RunClosed):
-            return bytes(SEED_BYTES), event.manifest
-    for event in log:
-        if isinstance(event, RunOpened):
-            return event.run_secret, event.manifest
-    return b"", None
 
 
 async def run(
@@ -164,10 +148,7 @@ async def run(
 
     Args:
         order: Gets the learner's address and returns the parameters. Until it returns, peers are asked to try again.
-        keys: Keys of the learner.
         place: Host and port to listen on.
-        sink: Called with events.
-        stopped: Ends the run early.
         clock: Simulated clock of a local run, which saves no state. Default: real time.
     """
     async with HttpClient(clock=clock) as client:
@@ -206,12 +187,12 @@ async def run(
 
 def main() -> int:
     """Entry point of the learner process in a local run."""
-    parent, facts_fd, host, port = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], int(sys.argv[4])
+    parent, events_fd, host, port = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], int(sys.argv[4])
     parent_death.tie(parent)
     parent_death.raise_descriptor_limit()
     given = [word for word in sys.argv[5:] if not word.startswith("--")]
     secret = bytes.fromhex(given[0]) if given else randomness.secure().identity()
-    pipe = EventPipe(facts_fd)
+    pipe = EventPipe(events_fd)
 
     def sink(event: Event) -> None:
         if not isinstance(event, Exchanged):

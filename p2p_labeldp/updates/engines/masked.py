@@ -8,43 +8,34 @@ from collections.abc import Callable
 from functools import partial
 
 import msgspec
-import numpy as np
 
-from p2p_labeldp import randomness
 from p2p_labeldp.engines.virtual import transparent_keys
 from p2p_labeldp.engines.virtual_network import VirtualNetwork
-from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Averaged, Event
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.summing.lists import SumTerms, digest
 from p2p_labeldp.protocol.summing.member import channel_key
 from p2p_labeldp.randomness import Replay, ShareWords
-from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy, compute_of
-from p2p_labeldp.updates.engines.population import sampled
+from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy
+from p2p_labeldp.updates.engines.population import SeededPeers
 from p2p_labeldp.updates.engines.virtual import LEARNER
 from p2p_labeldp.updates.mechanisms.masked_average import Integers, MaskedAverage, Vector
 from p2p_labeldp.updates.protocol.masked_rounds import MaskedAggregator, MaskedContributor
 
 
 class MaskedRun:
-    """A seeded run in which peers add up their noisy updates under masks.
-
-    Args:
-        study: The peers and the parameters of the run.
-        average: Encodes updates as noisy integers, and decodes their sum.
-    """
+    """A seeded run in which peers add up their noisy updates under masks."""
 
     def __init__(self, study: UpdateStudy, average: MaskedAverage) -> None:
-        assert study.seed is not None
-        self._study, self._seed, self._average, self._model = study, study.seed, average, study.terms.built()
-        self._manifest = study.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
+        self._peers, self._average = SeededPeers(study), average
+        self._seed, self._manifest = self._peers.seed, self._peers.manifest
 
     def population(self, on_fact: Callable[[Event], None]) -> Trained:
         """Runs all rounds without messages. It computes the sums directly, because masks do not change them."""
-        began, parameters, peers = time.monotonic(), self._model.initial(PUBLIC_SEED), len(self._study)
+        began, parameters, peers = time.monotonic(), self._peers.model.initial(PUBLIC_SEED), len(self._peers.local)
         for number in range(self._manifest.rounds):
             total = self._average.noise(ShareWords(self._seed, number), members=peers)
-            for ordinal in self._cohort(number):
+            for ordinal in self._peers.cohort(number):
                 total += self._update(ordinal, parameters)
             parameters = self._manifest.step(parameters, self._average.of(total))
             on_fact(Averaged(peer="learner", round=number, answers=peers))
@@ -69,7 +60,7 @@ class MaskedRun:
 
     def parties(self) -> tuple[MaskedAggregator, dict[Address, MaskedContributor]]:
         """Creates the state machines of the learner and the peers."""
-        secrets = [Replay(self._seed, ordinal).identity() for ordinal in range(len(self._study))]
+        secrets = [Replay(self._seed, ordinal).identity() for ordinal in range(len(self._peers.local))]
         keys, rings = transparent_keys(b"learner"), list(map(transparent_keys, secrets))
         addresses = {ring.peer_id: Address(ring.peer_id, f"peer-{i}", 1) for i, ring in enumerate(rings)}
         run = SumTerms(
@@ -88,7 +79,7 @@ class MaskedRun:
             )
             for i, ring in enumerate(rings)
         }
-        initial = self._model.initial(PUBLIC_SEED)
+        initial = self._peers.model.initial(PUBLIC_SEED)
         learner = MaskedAggregator(
             run, manifest=self._manifest, average=self._average, initial=initial, keys=keys, addresses=addresses
         )
@@ -101,19 +92,11 @@ class MaskedRun:
         return noise + takes_part * self._update(ordinal, parameters)
 
     def _update(self, ordinal: int, parameters: Vector) -> Integers:
-        compute = compute_of(self._manifest, self._model, *self._study.rows_of(ordinal))
-        try:
-            return self._average.to_integers(compute(parameters))
-        except ConfigurationError:  # the update is not finite; skipping the round would reveal that
-            return np.zeros(len(parameters), dtype=np.int64)
-
-    def _cohort(self, number: int) -> list[int]:
-        words = randomness.bulk_sampling_words(self._seed, 0, len(self._study), number)
-        return list(map(int, np.flatnonzero(sampled(words, self._manifest))))
+        return self._average.to_integers(self._peers.update(ordinal, parameters))
 
     def _trained(self, parameters: Vector, *, complete: bool) -> TrainedModel:
         """Returns the result of the run. Cohort sizes come from the seed, because the learner does not know them."""
-        cohorts = tuple(len(self._cohort(number)) for number in range(self._manifest.rounds))
+        cohorts = tuple(len(self._peers.cohort(number)) for number in range(self._manifest.rounds))
         return TrainedModel(
             parameters=tuple(parameters.tolist()), cohorts=cohorts, participations={}, complete=complete
         )

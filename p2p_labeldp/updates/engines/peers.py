@@ -13,6 +13,7 @@ from p2p_labeldp.network.host import Host, Sink, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.peers import PATIENCE_SECONDS, Scout
 from p2p_labeldp.network.shared_clock import NEVER_SECONDS, SharedClock
+from p2p_labeldp.network.stop_signals import first_of
 from p2p_labeldp.updates.engines.interface import ContributorSpec
 from p2p_labeldp.updates.protocol.manifest import open_federation
 
@@ -32,7 +33,6 @@ async def run_contributors(
     """Runs the peers of one process until each has its outcome.
 
     Args:
-        specs: Input of each peer.
         sink: Called with events, except the very frequent ``Exchanged`` events.
         stopped: Ends the peers early.
         patience: Seconds to wait for the learner to open its run.
@@ -48,10 +48,7 @@ async def run_contributors(
     patience = patience if clock is None else NEVER_SECONDS
     async with HttpClient(clock=clock) as client:
         working = asyncio.gather(*(_run(spec, client, forward, scout, patience, clock) for spec in specs))
-        stop = asyncio.ensure_future(stopped.wait())
-        await asyncio.wait((working, stop), return_when=asyncio.FIRST_COMPLETED)
-        for task in (working, stop):
-            task.cancel()
+        await first_of(working, stopped.wait())
         sent = client.traffic
         sink(Traffic(peer=specs[0].ordinal, messages=sent.messages_sent, bytes=sent.bytes_sent))
 

@@ -16,43 +16,54 @@ from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Replay
 from p2p_labeldp.updates.accounting.epsilon import PeerLedger
-from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy, compute_of, model_of
+from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy, compute_of
 from p2p_labeldp.updates.protocol.manifest import FederationManifest, Vector
 
 MANY = 2**62
 
 
-def play(study: UpdateStudy) -> Trained:
-    """Runs all rounds.
+class SeededPeers:
+    """Computes which peers of a seeded run are sampled, and their updates, without their state machines."""
 
-    Raises:
-        ConfigurationError: The run has no seed, which this engine needs because it has no peers that hold secrets.
-    """
-    seed = study.seed
-    if seed is None:
-        raise ConfigurationError("missing; set a seed for the population engine, or use another engine", field="seed")
-    began = time.monotonic()
-    manifest = study.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
-    model, mechanism, average = model_of(manifest), manifest.mechanism, manifest.average
-    parameters = model.initial(PUBLIC_SEED)
+    def __init__(self, local: UpdateStudy) -> None:
+        if local.seed is None:
+            raise ConfigurationError(
+                "missing; set a seed for the population engine, or use another engine", field="seed"
+            )
+        self.local, self.seed, self.model = local, local.seed, local.terms.built()
+        self.manifest = local.terms.manifest(run_key=bytes(32), opened=0.0, nonce=bytes(16))
+
+    def cohort(self, number: int) -> list[int]:
+        """Returns the peers that are sampled in a round."""
+        words = randomness.bulk_sampling_words(self.seed, 0, len(self.local), number)
+        return list(map(int, np.flatnonzero(sampled(words, self.manifest))))
+
+    def update(self, ordinal: int, parameters: Vector) -> Vector:
+        """Returns a peer's clipped update. If it is not finite, the peer uses zeros: staying away would reveal that."""
+        compute = compute_of(self.manifest, self.model, *self.local.rows_of(ordinal))
+        try:
+            return compute(parameters)
+        except ConfigurationError:
+            return 0.0 * parameters
+
+
+def play(study: UpdateStudy) -> Trained:
+    """Runs all rounds. The run needs a seed, because this engine has no peers that hold secrets."""
+    began, peers = time.monotonic(), SeededPeers(study)
+    manifest, parameters = peers.manifest, peers.model.initial(PUBLIC_SEED)
+    mechanism, average = manifest.mechanism, manifest.average
     counts = np.zeros(len(study), dtype=np.int64)
     affordable = PeerLedger(epsilon=mechanism.epsilon, budget=study.budget).affordable
     most = MANY if affordable is None else affordable  # a budget below the epsilon of one report allows none
     cohorts = []
 
     def report(ordinal: int, number: int) -> Vector:
-        choices = Replay(seed, ordinal)
-        compute = compute_of(manifest, model, *study.rows_of(ordinal))
-        try:
-            update = compute(parameters)
-        except ConfigurationError:  # the update is not finite; a peer then privatises zeros
-            update = 0.0 * parameters
-        return mechanism.privatise(update, choices.update_generator(round_id=b"", number=number))
+        rng = Replay(peers.seed, ordinal).update_generator(round_id=b"", number=number)
+        return mechanism.privatise(peers.update(ordinal, parameters), rng)
 
     for number in range(manifest.rounds):
-        words = randomness.bulk_sampling_words(seed, 0, len(study), number)
-        cohort = np.flatnonzero(sampled(words, manifest) & (counts < most)).tolist()
-        noise = Replay(seed, 0).noise_generator(round_id=b"", number=number, reports=b"")
+        cohort = [ordinal for ordinal in peers.cohort(number) if counts[ordinal] < most]
+        noise = Replay(peers.seed, 0).noise_generator(round_id=b"", number=number, reports=b"")
         released = average.release((report(i, number) for i in cohort), noise)
         parameters = manifest.step(parameters, released)
         counts[cohort] += 1

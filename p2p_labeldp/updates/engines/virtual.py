@@ -54,8 +54,8 @@ def play(study: UpdateStudy, *, latency: tuple[float, float] = DEFAULT_LATENCY) 
     network.add(aggregator, LEARNER)
     for spec, keys in peers:
         network.at(joins_at(study.seed, spec.ordinal), partial(join, network, aggregator.opened, spec, keys))
-    terms = study.terms
-    network.run(until=(terms.rounds + 2) * (terms.round_seconds + terms.poll_seconds) + 10.0)
+    manifest = aggregator.opened.manifest
+    network.run(until=(manifest.rounds + 2) * (manifest.round_seconds + manifest.poll_seconds) + 10.0)
     over = max(event.at for event in network.facts)  # the network's clock runs on to timers that no longer matter
     return Trained(model=trained(aggregator), facts=network.facts, messages=network.messages, seconds=over)
 

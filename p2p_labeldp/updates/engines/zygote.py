@@ -25,7 +25,7 @@ _decoder = msgspec.msgpack.Decoder(list[ContributorSpec])
 
 def warm_up() -> None:
     """Runs a few peers before forking, so that child processes inherit the imported modules and compiled code."""
-    terms = FederationTerms(
+    parameters = FederationTerms(
         model="logistic_regression",
         classes=("a", "b"),
         shift=(0.0,),
@@ -44,7 +44,7 @@ def warm_up() -> None:
         study=True,
     )
     rows, labels = np.zeros((4, 1)), np.zeros(4, np.int64)
-    virtual.play(UpdateStudy(terms=terms, features=rows, labels=labels, seed=0))
+    virtual.play(UpdateStudy(terms=parameters, features=rows, labels=labels, seed=0))
     event_loop.run(talk_to_oneself(Keys(randomness.replay(0, 0).identity())))
 
 

@@ -6,5 +6,3 @@
 - ``noisy_average``: average of a round's reports with Gaussian noise
 - ``report_sum``: samples the sum of many reports, for simulations of large models
 """
-
-from __future__ import annotations

@@ -24,25 +24,22 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.log_odds import log_sigmoid
-from p2p_labeldp.updates.mechanisms.norms import Measured, Update, euclidean, euclidean_rows
+from p2p_labeldp.updates.mechanisms.norms import Measured, Update, Vector, euclidean, euclidean_rows
 from p2p_labeldp.updates.mechanisms.output_grid import on_grid
 from p2p_labeldp.updates.mechanisms.sphere_sampling import place, place_rows
 from p2p_labeldp.updates.mechanisms.spherical_cap import check_dimension
-
-Vector = npt.NDArray[np.float64]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Direction(ABC):
     """Mechanism that releases a private, unbiased estimate of a vector of length 1 in the mechanism's norm.
 
+    Create one with ``calibrated`` of a subclass. Each subclass has these fields, and one that defines its cap.
+
     Args:
         dimension: Number of coordinates d, 1 to 10^8.
         epsilon: Stated epsilon, at least ``epsilon_exact``.
         epsilon_exact: Exact privacy loss, above 0; the module's docstring has the formula.
-
-    Raises:
-        ConfigurationError: A parameter is out of range, or the stated epsilon is below the exact one.
     """
 
     dimension: int
@@ -179,34 +176,22 @@ class EuclideanDirection(Direction):
         """
 
     def measure(self, update: Update) -> Measured:
-        """Checks an update of shape (d,) and measures its Euclidean norm."""
         return euclidean(update, self.dimension)
 
     def unit_rows(self, updates: Update) -> tuple[Vector, Vector]:
-        """Checks updates of shape (n, d); returns their directions and Euclidean norms."""
         return euclidean_rows(updates, self.dimension)
 
     def privatise(self, update: Update, rng: np.random.Generator) -> Vector:
-        """Privatises the direction of an update.
-
-        Args:
-            update: Any vector of finite numbers, shape (d,). Only its direction matters.
-            rng: Source of the noise. For privacy it must be keyed by a secret (``keyed_stream``).
-
-        Returns:
-            A float64 vector of shape (d,) with mean update/|update|.
-        """
+        """Returns an unbiased estimate of update/|update|, for any vector of finite numbers."""
         return self.release(self.measure(update), 1.0, rng)
 
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Vectorised ``privatise`` for independent rows, shape (n, d). It consumes ``rng`` in a different order."""
         units, _ = self.unit_rows(updates)
         along, across = self.parts(len(units), rng)
         scale = math.exp(-self.log_m)
         return on_grid(place_rows(units, along, across, scale, rng), scale)
 
     def release(self, measured: Measured, scale: float, rng: np.random.Generator) -> Vector:
-        """Returns the update's privatised direction times ``scale``."""
         along, across = self.parts(1, rng)
         s = None if across is None else float(across[0])
         scale *= math.exp(-self.log_m)

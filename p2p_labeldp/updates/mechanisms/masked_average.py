@@ -14,17 +14,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.mechanisms.masked_counts import Group
 from p2p_labeldp.mechanisms.noise_shares import check_gaussian_sum, gaussian_noise
+from p2p_labeldp.mechanisms.rounded_gaussian import Integers
 from p2p_labeldp.randomness import ShareWords
-from p2p_labeldp.updates.mechanisms.norms import clip
+from p2p_labeldp.updates.mechanisms.norms import Vector, clip
 
 GRID = 1024
-
-Integers = npt.NDArray[np.int64]
-Vector = npt.NDArray[np.float64]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,7 +29,6 @@ class MaskedAverage:
     """Encodes updates as noisy integers, and decodes their sum as an average.
 
     Args:
-        dimension: Number of coordinates, d.
         radius: Norm rho to which updates are clipped.
         expected_cohort: Expected number of sampled peers, q N.
         group: The peers that share the masked sum, which are all N peers.

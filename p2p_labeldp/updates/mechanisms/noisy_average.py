@@ -23,14 +23,11 @@ from dataclasses import dataclass
 from fractions import Fraction
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.noise_grid import LARGEST_SUM, NoiseGrid
 from p2p_labeldp.mechanisms.rounded_gaussian import SCALE_BITS, Integers
-from p2p_labeldp.updates.mechanisms.norms import clip
-
-Vector = npt.NDArray[np.float64]
+from p2p_labeldp.updates.mechanisms.norms import Vector, clip
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,13 +35,9 @@ class NoisyAverage:
     """Clips and averages the reports of a round, and adds Gaussian noise.
 
     Args:
-        dimension: Number of coordinates, d.
         projection: Norm rho to which reports are clipped, above 0.
         expected_cohort: Expected number of reports in a round, q N, above 0.
         sigma: Standard deviation of the noise on each coordinate of the average, at least 0; 0 is not private.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     dimension: int
@@ -68,11 +61,7 @@ class NoisyAverage:
             )
 
     def shrink(self, report: Vector) -> Vector:
-        """Returns the report, scaled down to the norm ``projection`` if it is longer.
-
-        Raises:
-            ConfigurationError: The shape is wrong, or an entry is NaN or infinite.
-        """
+        """Returns the report, scaled down to the norm ``projection`` if it is longer; see ``clip``."""
         return clip(report, self.projection, self.dimension)
 
     def total(self, reports: Iterable[Vector]) -> Integers | Vector:

@@ -17,6 +17,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
 
+Vector = npt.NDArray[np.float64]
 Floats = npt.NDArray[np.floating[Any]]
 """float64, or float32 if the update came as float32."""
 
@@ -79,12 +80,12 @@ def euclidean(update: Update, dimension: int) -> Measured:
         squares = dot(values, values)
     if _SAFE_LOW < squares < _SAFE_HIGH:
         return Measured(values=values, norm=math.sqrt(squares), exponent=0)
-    _, exponent = math.frexp(_peak(values))
+    _, exponent = math.frexp(float(_peaks(values)))
     values = np.ldexp(values.astype(np.float64), -exponent)
     return Measured(values=values, norm=math.sqrt(dot(values, values)), exponent=exponent)
 
 
-def clip(update: Update, max_radius: float, dimension: int) -> npt.NDArray[np.float64]:
+def clip(update: Update, max_radius: float, dimension: int) -> Vector:
     """Returns an update of shape (dimension,), scaled down to norm ``max_radius`` if it is longer.
 
     Raises:
@@ -99,20 +100,13 @@ def clip(update: Update, max_radius: float, dimension: int) -> npt.NDArray[np.fl
 def maximum(update: Update, dimension: int) -> Measured:
     """Checks an update of shape (dimension,) and measures its largest absolute entry."""
     values = check_update(update, (dimension,))
-    return Measured(values=values, norm=_peak(values), exponent=0)
+    return Measured(values=values, norm=float(_peaks(values)), exponent=0)
 
 
-def euclidean_rows(updates: Update, dimension: int) -> tuple[npt.NDArray[np.float64], npt.NDArray[np.float64]]:
-    """Normalises many updates.
-
-    Returns:
-        Unit rows, shape (n, dimension), in which rows of zeros stay zero; and their norms, shape (n,), possibly
-        infinite.
-    """
+def euclidean_rows(updates: Update, dimension: int) -> tuple[Vector, Vector]:
+    """Returns updates of shape (n, dimension) as unit rows, and their norms, which can be infinite. Zeros stay zero."""
     values = check_update(updates, (-1, dimension)).astype(np.float64, copy=False)
-    peaks = np.abs(values).max(axis=1, initial=0.0)
-    _refuse_unless_finite(bool(np.isfinite(peaks).all()))
-    _, exponents = np.frexp(peaks)
+    _, exponents = np.frexp(_peaks(values))
     scaled = np.ldexp(values, -exponents[:, None])
     norms = np.sqrt(np.einsum("ij,ij->i", scaled, scaled))
     units = scaled / np.where(norms > 0.0, norms, 1.0)[:, None]
@@ -120,11 +114,10 @@ def euclidean_rows(updates: Update, dimension: int) -> tuple[npt.NDArray[np.floa
         return units, np.ldexp(norms, exponents)
 
 
-def maximum_rows(updates: Update, dimension: int) -> tuple[npt.NDArray[np.float64], npt.NDArray[np.float64]]:
+def maximum_rows(updates: Update, dimension: int) -> tuple[Vector, Vector]:
     """Does the same as ``euclidean_rows`` in the maximum norm."""
     values = check_update(updates, (-1, dimension)).astype(np.float64, copy=False)
-    peaks = np.abs(values).max(axis=1, initial=0.0)
-    _refuse_unless_finite(bool(np.isfinite(peaks).all()))
+    peaks = _peaks(values)
     return values / np.where(peaks > 0.0, peaks, 1.0)[:, None], peaks
 
 
@@ -139,12 +132,9 @@ def dot(left: Floats, right: Floats) -> float:
     return total
 
 
-def _peak(values: Floats) -> float:
-    peak = float(np.abs(values).max(initial=0.0))
-    _refuse_unless_finite(math.isfinite(peak))
-    return peak
-
-
-def _refuse_unless_finite(finite: bool) -> None:
-    if not finite:
+def _peaks(values: Floats) -> Vector:
+    """Returns the largest absolute entry of a vector, or of each row. Refuses entries that are not finite."""
+    peaks: Vector = np.abs(values).max(axis=-1, initial=0.0)
+    if not np.isfinite(peaks).all():
         raise ConfigurationError("an entry is NaN or infinite; all entries must be finite", field="update")
+    return peaks

@@ -15,11 +15,8 @@ from __future__ import annotations
 import math
 
 import numpy as np
-import numpy.typing as npt
 
-from p2p_labeldp.updates.mechanisms.norms import CHUNK
-
-Vector = npt.NDArray[np.float64]
+from p2p_labeldp.updates.mechanisms.norms import CHUNK, Vector
 
 GRID_BITS = 30
 

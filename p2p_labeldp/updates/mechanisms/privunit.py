@@ -32,12 +32,12 @@ from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.log_odds import draw_rare_events, just_below, log_expm1, log_sigmoid
 from p2p_labeldp.updates.mechanisms import privunit_calibration
 from p2p_labeldp.updates.mechanisms.direction import Direction, EuclideanDirection
+from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.output_grid import stretch
 from p2p_labeldp.updates.mechanisms.sphere_sampling import draw_cosines
 from p2p_labeldp.updates.mechanisms.spherical_cap import Cap, cap, log_gap_of
 
 Calibration = Literal["exact", "theorem1"]
-Vector = npt.NDArray[np.float64]
 
 _ROUNDING = 1e-12
 """Upper bound on the rounding error of an inner product of unit vectors, without the grid."""
@@ -47,16 +47,8 @@ _ROUNDING = 1e-12
 class PrivUnit2(EuclideanDirection):
     """Privatises a direction by drawing a unit vector whose density is higher in a spherical cap around it.
 
-    Create it with ``calibrated`` or ``of_parameters``.
-
     Args:
-        dimension: Number of coordinates d, 1 to 10^8.
-        epsilon: Stated epsilon, at least ``epsilon_exact``.
         log_gap: log(1 - gamma^2) < 0 for the cap's minimum cosine gamma, which itself rounds to 1 for small caps.
-        epsilon_exact: Exact privacy loss, above 0. It determines the probability of drawing from the cap.
-
-    Raises:
-        ConfigurationError: A parameter is out of range, or the stated epsilon is below the exact one.
     """
 
     log_gap: float
@@ -70,11 +62,7 @@ class PrivUnit2(EuclideanDirection):
     def calibrated(cls, *, dimension: int, epsilon: float, calibration: Calibration = "exact") -> PrivUnit2:
         """Returns the ``epsilon``-locally private mechanism with the smallest error (epsilon 1e-6 to 1e5).
 
-        Args:
-            dimension: Number of coordinates, d.
-            epsilon: Total epsilon.
-            calibration: "exact" uses the exact epsilon; "theorem1" the paper's sufficient conditions, which are never
-                better.
+        The calibration "exact" uses the exact epsilon, and "theorem1" the paper's conditions, which are never better.
         """
         if calibration not in ("exact", "theorem1"):
             raise ConfigurationError(f"{calibration!r} given; it must be exact or theorem1", field="calibration")
@@ -104,17 +92,14 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def log_cap_mass(self) -> float:
-        """Logarithm of the cap's share P of the sphere."""
         return self._cap.log_mass
 
     @property
     def log_complement(self) -> float:
-        """Logarithm of the share of the sphere outside the cap, log(1 - P)."""
         return self._cap.log_complement
 
     @property
     def log_m(self) -> float:
-        """Logarithm of the constant m that a draw is divided by to remove bias. Every output has norm 1/m."""
         return privunit_calibration.log_constant(self._cap, self.epsilon_exact)
 
     @property
@@ -152,7 +137,6 @@ class PrivUnit2(EuclideanDirection):
 
     @property
     def threshold(self) -> dict[str, float]:
-        """The cap's threshold as ``{"gamma": value}``, which ``summary`` includes in its result."""
         return {"gamma": self.gamma}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:

@@ -1,8 +1,7 @@
 """Chooses the parameters of PrivUnit2 for an epsilon: the cap's ``log_gap`` and the exact epsilon.
 
 Let p be the probability of drawing from the cap, and let P, M and gamma be the cap's mass, first moment and threshold.
-The exact epsilon is log(p/(1-p)) + log((1-P)/P). For a given cap, this epsilon determines p. It is more precise than p
-at a small epsilon, where p and P differ only in their last digits.
+For a given cap, the exact epsilon determines p; see ``direction``.
 
 ``exact`` sets the exact epsilon to the requested epsilon. With p eliminated, the debiasing constant is
 

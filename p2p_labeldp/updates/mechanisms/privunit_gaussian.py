@@ -28,24 +28,17 @@ from scipy.special import erfcx, log_ndtr
 from p2p_labeldp.errors import check_number
 from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_rare_events, just_below, log_expm1, log_sigmoid
 from p2p_labeldp.updates.mechanisms.direction import Direction, EuclideanDirection
+from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.sphere_sampling import TAIL
 from p2p_labeldp.updates.mechanisms.spherical_cap import check_dimension
-
-Vector = npt.NDArray[np.float64]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PrivUnitG(EuclideanDirection):
-    """Privatises a direction as a Gaussian vector that tends to point that way; create it with ``calibrated``.
+    """Privatises a direction as a Gaussian vector that tends to point that way.
 
     Args:
-        dimension: Number of coordinates d, 1 to 10^8.
-        epsilon: Stated epsilon, at least ``epsilon_exact``.
         gamma: Threshold for the component along the true direction, in standard deviations; positive.
-        epsilon_exact: Exact privacy loss, above 0. It determines the probability of drawing above the threshold.
-
-    Raises:
-        ConfigurationError: A parameter is out of range, or the stated epsilon is below the exact one.
     """
 
     gamma: float
@@ -73,17 +66,14 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def log_cap_mass(self) -> float:
-        """Logarithm of the probability that a standard Gaussian exceeds gamma."""
         return float(log_ndtr(-self.gamma))
 
     @property
     def log_complement(self) -> float:
-        """Logarithm of the probability that a standard Gaussian is below gamma."""
         return float(log_ndtr(self.gamma))
 
     @property
     def log_m(self) -> float:
-        """Logarithm of the debiasing constant m, the mean of the component t along the true direction."""
         balance = log_expm1(self.epsilon_exact) + self.log_cap_mass
         return math.log(self.gamma) + log_sigmoid(balance) - _log_ratio(self.gamma)
 
@@ -94,7 +84,6 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def output_norm(self) -> float:
-        """Infinite: outputs are unbounded."""
         return math.inf
 
     @property
@@ -111,7 +100,6 @@ class PrivUnitG(EuclideanDirection):
 
     @property
     def threshold(self) -> dict[str, float]:
-        """The threshold gamma and the standard deviation sigma as entries of ``summary``."""
         return {"gamma": self.gamma, "sigma": self.sigma}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:
@@ -119,7 +107,6 @@ class PrivUnitG(EuclideanDirection):
         return np.asarray(outputs @ points.T >= self.gamma * self.sigma)
 
     def parts(self, count: int, rng: np.random.Generator) -> tuple[Vector, None]:
-        """Draws the component along the true direction, shape (count,). The orthogonal part is a Gaussian vector."""
         return self.heights(count, rng), None
 
     def heights(self, count: int, rng: np.random.Generator) -> Vector:

@@ -28,25 +28,17 @@ from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_rare_events, just_below, log_expm1, log_sigmoid
 from p2p_labeldp.updates.mechanisms.binomial_tail import log_point, tail_weights
 from p2p_labeldp.updates.mechanisms.direction import Direction
-from p2p_labeldp.updates.mechanisms.norms import CHUNK, Measured, Update, check_update, maximum, maximum_rows
+from p2p_labeldp.updates.mechanisms.norms import CHUNK, Measured, Update, Vector, check_update, maximum, maximum_rows
 from p2p_labeldp.updates.mechanisms.spherical_cap import check_dimension
-
-Vector = npt.NDArray[np.float64]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PrivUnitInfinity(Direction):
-    """Privatises a vector in [-1, 1]^d as a scaled vector of random signs; create it with ``calibrated``.
+    """Privatises a vector in [-1, 1]^d as a scaled vector of random signs.
 
     Args:
-        dimension: Number of coordinates d, 1 to 10^8.
-        epsilon: Stated epsilon, at least ``epsilon_exact``.
         threshold_agreements: Outputs are more likely if they share at least this many signs with the randomly rounded
             input; above d/2 and at most d.
-        epsilon_exact: Exact privacy loss, above 0. It determines the probability of drawing such an output.
-
-    Raises:
-        ConfigurationError: A parameter is out of range, or the stated epsilon is below the exact one.
     """
 
     threshold_agreements: int
@@ -72,22 +64,18 @@ class PrivUnitInfinity(Direction):
 
     @property
     def log_cap_mass(self) -> float:
-        """Log-probability that uniform signs match the input in at least ``threshold_agreements`` entries."""
         return _log_tail(self.dimension, self.threshold_agreements)[0]
 
     @property
     def log_complement(self) -> float:
-        """Log-probability that uniform signs match the input in fewer than ``threshold_agreements`` entries."""
         return math.log1p(-math.exp(self.log_cap_mass))
 
     @property
     def log_m(self) -> float:
-        """Logarithm of the constant m that a draw is divided by to remove bias. Every output entry is 1/m or -1/m."""
         return _log_constant(self.dimension, self.threshold_agreements, self.epsilon_exact)
 
     @property
     def squared_length(self) -> float:
-        """Squared Euclidean length of a vector of signs, which equals the dimension."""
         return float(self.dimension)
 
     @property
@@ -97,7 +85,6 @@ class PrivUnitInfinity(Direction):
 
     @property
     def threshold(self) -> dict[str, float]:
-        """``threshold_agreements`` and the debiasing constant ``m``, as entries of ``summary``."""
         return {"threshold_agreements": self.threshold_agreements, "m": self.m}
 
     def in_cap(self, outputs: Vector, points: Vector) -> npt.NDArray[np.bool_]:
@@ -112,11 +99,9 @@ class PrivUnitInfinity(Direction):
         return np.asarray(agreements >= self.threshold_agreements)
 
     def measure(self, update: Update) -> Measured:
-        """Checks an update of shape (d,) and returns it with its largest absolute entry."""
         return maximum(update, self.dimension)
 
     def unit_rows(self, updates: Update) -> tuple[Vector, Vector]:
-        """Checks updates of shape (n, d); returns the rows divided by their maximum norms, and the norms."""
         return maximum_rows(updates, self.dimension)
 
     def privatise(self, update: Update, rng: np.random.Generator) -> Vector:
@@ -141,7 +126,6 @@ class PrivUnitInfinity(Direction):
         return np.where(positive, amplitude, -amplitude)
 
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:
-        """Vectorised ``privatise`` for independent rows, shape (n, d). It consumes ``rng`` in a different order."""
         points = check_update(updates, (-1, self.dimension))
         _refuse_outside(float(np.abs(points).max(initial=0.0)))
         agreements = self.agreements(len(points), rng)

@@ -22,15 +22,13 @@ from dataclasses import dataclass
 from typing import Literal
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.updates.mechanisms.norms import Update, euclidean
+from p2p_labeldp.updates.mechanisms.norms import Update, Vector, euclidean
 from p2p_labeldp.updates.mechanisms.privunit_gaussian import PrivUnitG
 from p2p_labeldp.updates.mechanisms.spherical_cap import check_dimension, log_beta_half
 
 Projection = Literal["rotation", "gaussian"]
-Vector = npt.NDArray[np.float64]
 
 MAX_ENTRIES = 5 * 10**7
 """Largest number of entries of the projection matrix, 0.4 GB."""
@@ -41,12 +39,8 @@ class ProjUnit:
     """Privatises a direction after a random projection to fewer dimensions; create it with ``calibrated``.
 
     Args:
-        dimension: Number of coordinates, d.
         inner: Mechanism for the projected vector, which has k <= d dimensions.
-        projection: Kind of random matrix, "rotation" or "gaussian".
-
-    Raises:
-        ConfigurationError: k is above d, or the projection is unknown.
+        projection: Kind of the random matrix.
     """
 
     dimension: int
@@ -122,8 +116,7 @@ class ProjUnit:
 
     def summary(self) -> dict[str, float]:
         """Returns the parameters of the projection and of PrivUnitG by name, and the estimate's mean squared error."""
-        own = {"projected": self.projected, "c": self.c}
-        return {**own, **self.inner.summary(), "variance": self.variance}
+        return {"projected": self.projected, "c": self.c, **self.inner.summary(), "variance": self.variance}
 
     def draw_projection(self, public: np.random.Generator) -> Vector:
         """Draws the projection matrix W, shape (k, d), from random numbers that peer and learner share. W must not

@@ -25,15 +25,13 @@ from dataclasses import dataclass
 from typing import Literal
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_number
-from p2p_labeldp.updates.mechanisms.norms import CHUNK, Floats, Measured, check_update, clip, euclidean
+from p2p_labeldp.updates.mechanisms.norms import CHUNK, Floats, Measured, Vector, check_update, clip, euclidean
 from p2p_labeldp.updates.mechanisms.privunit import PrivUnit2
 from p2p_labeldp.updates.mechanisms.separated import Separated
 
 Mode = Literal["exact", "moments", "clipped"]
-Vector = npt.NDArray[np.float64]
 
 _ISOTROPIC = 1e-6
 """Variances along and across the direction count as equal if they differ by less than this share. Rounding causes
@@ -42,13 +40,7 @@ _ISOTROPIC = 1e-6
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Summed:
-    """Sum of the reports of a cohort.
-
-    Args:
-        total: The sum, shape (d,).
-        reports: Number of reports, n.
-        refused: Number of updates that were not finite.
-    """
+    """Sum of a cohort's reports, shape (d,), their number, and the number of updates that were not finite."""
 
     total: Vector
     reports: int
@@ -60,13 +52,9 @@ class ReportSum:
     """Simulates the sum of a cohort's privatised and clipped reports.
 
     Args:
-        mechanism: Mechanism of the peers.
         projection: Norm rho to which reports are clipped, above 0.
         mode: "exact" draws every report, "moments" approximates the sum by a Gaussian, and "clipped" adds no noise.
-
-    Raises:
-        ConfigurationError: A value is out of range, or "moments" is combined with a direction whose covariance is not
-            isotropic.
+            "moments" needs a direction whose covariance is isotropic.
     """
 
     mechanism: Separated
@@ -100,7 +88,8 @@ class ReportSum:
                 refused += 1
                 measured = Measured(values=np.zeros(total.size), norm=0.0, exponent=0)
             if self.mode == "exact":
-                total += self._report(measured, rng)
+                report = self.mechanism.direction.release(measured, self._magnitude(measured, rng), rng)
+                total += clip(report, self.projection, report.size)
             elif self.mode == "clipped":
                 _add(total, measured, min(measured.radius, self.mechanism.magnitude.max_radius))
             else:
@@ -114,10 +103,6 @@ class ReportSum:
     def _magnitude(self, measured: Measured, rng: np.random.Generator) -> float:
         magnitude = self.mechanism.magnitude
         return magnitude.privatise(min(measured.radius, magnitude.max_radius), rng)
-
-    def _report(self, measured: Measured, rng: np.random.Generator) -> Vector:
-        report = self.mechanism.direction.release(measured, self._magnitude(measured, rng), rng)
-        return clip(report, self.projection, report.size)
 
     def _variances(self) -> tuple[float, float]:
         """Returns the variance per coordinate of a privatised direction: for a non-zero update, and for zeros."""

@@ -30,8 +30,8 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.mechanisms.log_odds import check_epsilon, draw_events, draw_rare_events, just_below, log_sigmoid
+from p2p_labeldp.updates.mechanisms.norms import Vector
 
-Vector = npt.NDArray[np.float64]
 Indices = npt.NDArray[np.int64]
 
 MAX_LEVELS = 1 << 20
@@ -53,9 +53,6 @@ class GridScalar(ABC):
         epsilon: Epsilon of local privacy, 1e-6 to 1e5.
         max_radius: Largest length, r_max. Larger lengths are clipped to it, which makes them biased.
         levels: Number k of grid intervals, at least 1. The grid has k + 1 points.
-
-    Raises:
-        ConfigurationError: A parameter is out of range.
     """
 
     epsilon: float
@@ -222,8 +219,7 @@ class ScalarDP(GridScalar):
 
     @property
     def scale(self) -> float:
-        """Debiasing factor: the output is ``scale`` * (randomized grid index - ``offset``). It equals the grid spacing
-        divided by ``weight``."""
+        """Debiasing factor of the randomized grid index: the grid spacing divided by ``weight``."""
         return self.max_radius / self.levels / self.weight
 
     @property
@@ -294,7 +290,6 @@ class ScalarRelDP(GridScalar):
         return cls(epsilon=epsilon, max_radius=max_radius, levels=levels, nu=nu, alpha=alpha)
 
     def summary(self, radius: float | None = None) -> dict[str, float]:
-        """Returns the grid parameters ``nu`` and ``alpha``, followed by the entries of ``GridScalar.summary``."""
         return {"nu": self.nu, "alpha": self.alpha, **GridScalar.summary(self, radius)}
 
     @property

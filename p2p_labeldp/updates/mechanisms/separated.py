@@ -16,26 +16,18 @@ from dataclasses import dataclass
 from typing import Literal
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.updates.mechanisms.direction import Direction
-from p2p_labeldp.updates.mechanisms.norms import Update
+from p2p_labeldp.updates.mechanisms.norms import Update, Vector
 from p2p_labeldp.updates.mechanisms.privunit import Calibration, PrivUnit2
 from p2p_labeldp.updates.mechanisms.privunit_infinity import PrivUnitInfinity
 from p2p_labeldp.updates.mechanisms.scalar import GridScalar, ScalarDP, ScalarRelDP
 
-Vector = npt.NDArray[np.float64]
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Separated:
-    """Privatises an update with one mechanism for its direction and one for its length.
-
-    Args:
-        direction: PrivUnit2, PrivUnitG or PrivUnitInfinity.
-        magnitude: ScalarDP or ScalarRelDP.
-    """
+    """Privatises an update with one mechanism for its direction and one for its length."""
 
     direction: Direction
     magnitude: GridScalar
@@ -55,16 +47,12 @@ class Separated:
         """Returns the mechanism with a total epsilon of ``epsilon_direction`` + ``epsilon_magnitude``.
 
         Args:
-            dimension: Number of coordinates, d.
             epsilon_direction: Epsilon of the direction, 1e-6 to 1e5.
             epsilon_magnitude: Epsilon of the length, 1e-6 to 1e5.
             max_radius: Norm to which larger updates are clipped.
             magnitude: "absolute" for ScalarDP, "relative" for ScalarRelDP.
             norm: "l2" for PrivUnit2, "l-infinity" for PrivUnitInfinity.
-            calibration: Calibration of PrivUnit2.
-
-        Raises:
-            ConfigurationError: A parameter is out of range, or theorem1 is combined with "l-infinity".
+            calibration: Calibration of PrivUnit2. With "l-infinity" it must be "exact".
         """
         if magnitude not in ("absolute", "relative"):
             raise ConfigurationError(f"{magnitude!r} given; it must be absolute or relative", field="magnitude")

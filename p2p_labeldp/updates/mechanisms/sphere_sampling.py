@@ -13,10 +13,9 @@ import math
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.updates.mechanisms.norms import CHUNK, Measured
+from p2p_labeldp.updates.mechanisms.norms import CHUNK, Measured, Vector
 from p2p_labeldp.updates.mechanisms.spherical_cap import Cap
 
-Vector = npt.NDArray[np.float64]
 Side = npt.NDArray[np.bool_]
 
 TAIL = 0.613
@@ -32,13 +31,8 @@ _BLOCK_ENTRIES = 1 << 20
 def draw_cosines(c: Cap, off: Side, rng: np.random.Generator) -> tuple[Vector, Vector]:
     """Draws the cosine T between a cap's centre and a uniform unit vector inside or outside the cap.
 
-    Args:
-        c: The spherical cap.
-        off: Whether each draw lies outside the cap, shape (n,).
-        rng: Source of randomness.
-
-    Returns:
-        T and sqrt(1 - T^2), each of shape (n,). The second stays precise where T rounds to 1.
+    ``off`` says whether each draw lies outside the cap, shape (n,). Returns T and sqrt(1 - T^2), each of shape (n,).
+    The second stays precise where T rounds to 1.
     """
     cosine, sine = np.where(off, -1.0, 1.0), np.zeros(off.size)
     pending = np.arange(off.size if c.dimension > 1 else 0)
@@ -94,8 +88,9 @@ def place(measured: Measured, along: float, across: float | None, scale: float, 
         inner += float(np.dot(x, values[window].astype(np.float64, copy=False)))
         squares += float(np.dot(x, x))
     if norm == 0.0:
-        length = math.hypot(along, across if across is not None else math.sqrt(_chi_square(out.size - 1, rng)))
-        out *= scale * length / math.sqrt(squares)
+        if across is None:
+            across = math.sqrt(rng.chisquare(out.size - 1)) if out.size > 1 else 0.0
+        out *= scale * math.hypot(along, across) / math.sqrt(squares)
         return out
     if out.size == 1:
         return values.astype(np.float64) * (scale * along / norm)
@@ -142,7 +137,3 @@ def place_rows(units: Vector, along: Vector, across: Vector | None, scale: float
         length = np.sqrt(np.einsum("ij,ij->i", x, x))
         out[block] = scale * (t[:, None] * u + (s / length)[:, None] * x)
     return out
-
-
-def _chi_square(freedom: int, rng: np.random.Generator) -> float:
-    return float(rng.chisquare(freedom)) if freedom else 0.0

@@ -40,9 +40,7 @@ class Cap:
     """Mass and moments of one spherical cap, as logarithms.
 
     Args:
-        dimension: Number of coordinates, at least 1.
         log_gap: log(1 - gamma^2), at most 0. The threshold gamma is the cap's smallest cosine with its centre.
-        log_gamma: log of the threshold.
         log_mass: log of the cap's share P of the sphere.
         log_complement: log(1 - P).
         log_ratio: log of r, the threshold divided by the mean cosine within the cap.
@@ -80,28 +78,19 @@ def check_dimension(dimension: int) -> int:
 
 
 def cap(dimension: int, log_gap: float) -> Cap:
-    """Returns the cap of threshold gamma = sqrt(1 - exp(log_gap)), for log_gap < 0. For d = 1 its mass is 1/2.
-
-    Raises:
-        ConfigurationError: ``dimension`` or ``log_gap`` is out of range.
-    """
+    """Returns the cap of threshold gamma = sqrt(1 - exp(log_gap)), for log_gap < 0. For d = 1 its mass is 1/2."""
     check_dimension(dimension)
     if not -math.inf < log_gap < 0.0:
         raise ConfigurationError(f"{log_gap} given; it must be a finite negative number", field="log_gap")
     gap = math.exp(log_gap)
     gamma_squared = -math.expm1(log_gap)
     log_gamma = 0.5 * (math.log1p(-gap) if gap < 0.5 else math.log(gamma_squared))
-    if dimension == 1:
-        log_mass = -math.log(2.0)
-        gamma = math.exp(log_gamma)
-        log_slack = log_gap - math.log1p(gamma)  # r = gamma here, and 1 - gamma = gap / (1 + gamma)
-        return Cap(
-            dimension=1, log_gap=log_gap, log_gamma=log_gamma, log_mass=log_mass, log_complement=log_mass,
-            log_ratio=log_gamma, log_slack=log_slack,
-        )  # fmt: skip
     a = 0.5 * (dimension - 1)
-    log_moment = a * log_gap - math.log(dimension - 1) - log_beta_half(a)
-    if gap < _SERIES_GAP:
+    log_moment = a * log_gap - math.log(dimension - 1) - log_beta_half(a) if dimension > 1 else -math.log(2.0)
+    if dimension == 1:
+        log_mass, log_ratio = -math.log(2.0), log_gamma
+        log_slack = log_gap - math.log1p(math.exp(log_gamma))  # r = gamma here, and 1 - gamma = gap / (1 + gamma)
+    elif gap < _SERIES_GAP:
         log_slack = log_gap + math.log(_slack_series(dimension, gap))
         log_ratio = math.log1p(-math.exp(log_slack))
         log_mass = log_moment - log_gamma + log_ratio

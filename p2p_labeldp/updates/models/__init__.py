@@ -1,3 +1,1 @@
 """Models that are trained by updates."""
-
-from __future__ import annotations

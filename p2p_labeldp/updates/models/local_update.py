@@ -26,13 +26,9 @@ class LocalUpdate:
     """Computes a peer's clipped update by local steps of gradient descent.
 
     Args:
-        model: Model whose gradient is used.
         max_radius: Norm r_max to which the update is clipped, above 0.
         steps: Number s of local steps, at least 1.
         rate: Step size r of the local steps, above 0. A single step does not depend on it.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     model: Model
@@ -46,21 +42,15 @@ class LocalUpdate:
         check_integer(self.steps, "steps", least=1)
 
     def compute(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
-        """Returns the clipped update, shape (dimension,).
-
-        Args:
-            parameters: Model as sent by the learner, shape (dimension,).
-            features: The peer's rows, shape (m, d), m >= 1.
-            labels: Their labels, shape (m,).
+        """Returns the clipped update, shape (dimension,). The arguments are those of ``Model.gradient``.
 
         Raises:
             ConfigurationError: An entry of the update is NaN or infinite.
         """
         with np.errstate(over="ignore", invalid="ignore"):  # a warning would depend on the data
-            here, total = parameters, self.model.gradient(parameters, features, labels)
-            gradient = total
+            total = gradient = self.model.gradient(parameters, features, labels)
             for _ in range(self.steps - 1):
-                here = here - self.rate * gradient
-                gradient = self.model.gradient(here, features, labels)
+                parameters = parameters - self.rate * gradient
+                gradient = self.model.gradient(parameters, features, labels)
                 total = total + gradient
         return clip(total / self.steps, self.max_radius, self.model.dimension)

@@ -16,8 +16,8 @@ parameter vector holds the layers in order, weights before biases, in the shapes
 The numbers of parameters are those of Bhowmick et al., arXiv 1812.00984, section 5. The paper does not list the layers;
 the layers here give the same numbers.
 
-JAX comes with the extra ``jax`` and is imported when it is first needed. Shapes and numbers of parameters are available
-without it. Gradients are float32; calculate norms in float64.
+JAX comes with the extra ``jax`` and is imported when it is first needed. Without it, gradients and predictions raise
+``ConfigurationError``. Gradients are float32; calculate norms in float64.
 """
 
 from __future__ import annotations
@@ -56,9 +56,6 @@ class Network:
         dense: Units of each dense layer. The last number is that of the classes.
         kernel: Width and height k of a convolution kernel, odd.
         normalised: Whether each convolution block ends with local response normalisation.
-
-    Raises:
-        ConfigurationError: A number is out of range.
     """
 
     side: int
@@ -120,11 +117,7 @@ class Network:
         return np.concatenate([part.ravel() for part in parts])
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
-        """Returns the gradient of the mean loss over one peer's rows, shape (dimension,).
-
-        Raises:
-            ConfigurationError: JAX is not installed.
-        """
+        """Returns the gradient of the mean loss over one peer's rows, shape (dimension,)."""
         (rows,) = self.gradients(parameters, features[None], labels[None])
         return rows.astype(np.float64)
 
@@ -132,37 +125,31 @@ class Network:
         """Yields the gradient of the mean loss over each peer's rows: n vectors of shape (dimension,).
 
         Args:
-            parameters: Model parameters, shape (dimension,).
             features: m flattened images for each of n peers, shape (n, m, inputs).
             labels: Their classes, shape (n, m).
             block: Number of peers whose gradients are computed and held in memory at once. On one CPU core, 1 is
                 fastest, because convolutions with a different kernel for each peer are slow there.
-
-        Raises:
-            ConfigurationError: JAX is not installed, or a shape is wrong.
         """
         if features.ndim != 3 or features.shape[2] != self.inputs or labels.shape != features.shape[:2]:
             raise ConfigurationError(
                 f"shapes {features.shape} and {labels.shape} given; (n, m, {self.inputs}) and (n, m) are needed",
                 field="features",
             )
-        weights, calls = self._layers(parameters), _calls(self)
+        weights = self._layers(parameters)
+        gradients_of, _ = _compiled(self)
         for start in range(0, len(features), block):
             chosen = np.minimum(np.arange(start, start + block), len(features) - 1)  # JAX compiles once for each size
-            layers = calls.gradients(weights, self._images(features[chosen]), labels[chosen].astype(np.int32))
+            layers = gradients_of(weights, self._images(features[chosen]), labels[chosen].astype(np.int32))
             parts = [np.asarray(layer) for layer in layers]
             for i in range(min(block, len(features) - start)):
                 yield np.concatenate([part[i].ravel() for part in parts])
 
     def logits(self, parameters: Vector, features: Features) -> Rows:
-        """Returns logits, shape (m, classes).
-
-        Raises:
-            ConfigurationError: JAX is not installed.
-        """
-        weights, calls = self._layers(parameters), _calls(self)
+        """Returns logits, shape (m, classes)."""
+        weights = self._layers(parameters)
+        _, logits_of = _compiled(self)
         pieces = np.array_split(features, max(1, math.ceil(len(features) / PREDICTED_AT_ONCE)))
-        return np.concatenate([np.asarray(calls.logits(weights, self._images(piece))) for piece in pieces])
+        return np.concatenate([np.asarray(logits_of(weights, self._images(piece))) for piece in pieces])
 
     def predict(self, parameters: Vector, features: Features) -> npt.NDArray[np.int64]:
         """Returns the class with the largest logit."""
@@ -195,19 +182,12 @@ def _jax() -> Any:
     return jax
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _Calls:
-    """Compiled JAX functions of a network: ``gradients(layers, images, labels)`` and ``logits(layers, images)``.
+@lru_cache(maxsize=8)
+def _compiled(network: Network) -> tuple[Any, Any]:
+    """Returns the compiled functions ``gradients(layers, images, labels)`` and ``logits(layers, images)``.
 
     For n peers with m rows each, ``gradients`` takes images (n, m, side, side, channels) and labels (n, m).
     """
-
-    gradients: Any
-    logits: Any
-
-
-@lru_cache(maxsize=8)
-def _calls(network: Network) -> _Calls:
     jax = _jax()
     jnp = jax.numpy
     near = np.abs(np.subtract.outer(*[np.arange(max(network.filters, default=1))] * 2)) <= NEIGHBOURS
@@ -233,4 +213,4 @@ def _calls(network: Network) -> _Calls:
         log_probabilities = jax.nn.log_softmax(logits(layers, images))
         return -jnp.mean(jnp.take_along_axis(log_probabilities, labels[:, None], axis=1))
 
-    return _Calls(gradients=jax.jit(jax.vmap(jax.grad(loss), (None, 0, 0))), logits=jax.jit(logits))
+    return jax.jit(jax.vmap(jax.grad(loss), (None, 0, 0))), jax.jit(logits)

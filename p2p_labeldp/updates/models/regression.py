@@ -18,8 +18,8 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_integer
+from p2p_labeldp.updates.mechanisms.norms import Vector
 
-Vector = npt.NDArray[np.float64]
 Features = npt.NDArray[np.float64]
 Labels = npt.NDArray[np.integer[Any]]
 
@@ -31,34 +31,23 @@ class Model(Protocol):
     @property
     def dimension(self) -> int:
         """Number of parameters of all layers."""
-        ...
 
     def initial(self, seed: int) -> Vector:
         """Returns the initial parameters, shape (dimension,). They are public, so the seed need not be secret."""
-        ...
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
         """Returns the gradient of the mean loss of one peer's rows, shape (dimension,).
 
-        Args:
-            parameters: Model parameters, shape (dimension,).
-            features: The peer's rows, shape (m, d), m >= 1.
-            labels: Their classes as indices, shape (m,).
+        ``features`` are the peer's rows, shape (m, d) with m >= 1. ``labels`` are their classes as indices, shape (m,).
         """
-        ...
 
     def predict(self, parameters: Vector, features: Features) -> npt.NDArray[np.int64]:
         """Returns the most probable class of each row, shape (m,)."""
-        ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogisticRegression:
-    """Binary logistic regression with an intercept and the unregularised log loss.
-
-    Args:
-        features: Number of features, at least 1.
-    """
+    """Binary logistic regression with an intercept and the unregularised log loss."""
 
     features: int
 
@@ -71,8 +60,7 @@ class LogisticRegression:
         return self.features + 1
 
     def initial(self, seed: int) -> Vector:
-        """Returns all-zero parameters; a convex loss needs no random start."""
-        return np.zeros(self.dimension)
+        return np.zeros(self.dimension)  # a convex loss needs no random start
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
         """Returns the gradient of the mean loss: the mean of (probability of class 1 - label) (x, 1) over rows x."""
@@ -87,12 +75,7 @@ class LogisticRegression:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MultinomialRegression:
-    """Softmax regression with one weight vector for each class, although one of the vectors is redundant.
-
-    Args:
-        features: Number of features, at least 1.
-        classes: Number of classes, at least 2.
-    """
+    """Softmax regression with one weight vector for each class, although one of the vectors is redundant."""
 
     features: int
     classes: int
@@ -107,8 +90,7 @@ class MultinomialRegression:
         return self.classes * (self.features + 1)
 
     def initial(self, seed: int) -> Vector:
-        """Returns all-zero parameters; a convex loss needs no random start."""
-        return np.zeros(self.dimension)
+        return np.zeros(self.dimension)  # a convex loss needs no random start
 
     def gradient(self, parameters: Vector, features: Features, labels: Labels) -> Vector:
         """Returns the mean of (class probabilities - one-hot label) (x, 1)^T over rows x, flattened class by class."""
@@ -121,7 +103,6 @@ class MultinomialRegression:
             return np.asarray(weights.ravel() / len(labels))
 
     def predict(self, parameters: Vector, features: Features) -> npt.NDArray[np.int64]:
-        """Returns the class with the largest logit."""
         return np.asarray(self._logits(parameters, features).argmax(axis=1), dtype=np.int64)
 
     def _logits(self, parameters: Vector, features: Features) -> Vector:
@@ -145,11 +126,7 @@ MODELS: dict[str, Callable[[int, int], Model]] = {"logistic_regression": _logist
 
 
 def build(name: str, *, features: int, classes: int) -> Model:
-    """Returns the model with the given name.
-
-    Raises:
-        ConfigurationError: The name is unknown, or a number is out of range.
-    """
+    """Returns the model with the given name, which must be one of ``MODELS``."""
     if name not in MODELS:
         raise ConfigurationError(f"{name!r} given; it must be one of {', '.join(MODELS)}", field="model")
     check_integer(classes, "classes", least=2)

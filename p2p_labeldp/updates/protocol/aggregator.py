@@ -107,7 +107,7 @@ class Aggregator(StateMachine):
         self._randomness = randomness
         self._average = opened.manifest.average
         self._round_id = b""
-        self._answers: dict[bytes, tuple[int, Vector | None]] = {}
+        self._answers: dict[bytes, tuple[int, Vector | None]] = {}  # sender -> its number and its update
         self._digests: dict[bytes, bytes] = {}  # sender -> digest of its contribution
         self._rounds: set[bytes] = set()  # ids of the rounds since the last start
         self._counted: set[tuple[bytes, bytes]] = set()  # round and sender of each update that arrived
@@ -123,7 +123,6 @@ class Aggregator(StateMachine):
 
     @property
     def over(self) -> bool:
-        """Whether the run is over."""
         return self.state is AggregatorState.ENDED
 
     @property
@@ -132,11 +131,7 @@ class Aggregator(StateMachine):
         return self.number == self.opened.manifest.rounds
 
     def start(self, now: float) -> None:
-        """Opens the first round, or continues an interrupted run.
-
-        Raises:
-            LocalProtocolError: The run was started before.
-        """
+        """Opens the first round, or continues an interrupted run."""
         if self._started:
             raise LocalProtocolError("start() was called twice; create another Aggregator for another run")
         self._started = True
@@ -146,7 +141,6 @@ class Aggregator(StateMachine):
         self._log = []
         if last is None:
             self._open(now)
-            self._save_checkpoint(now)
         else:
             current = open_round(last.opening, of=self.opened, keys=self._keys)
             self.parameters, self.number = current.parameters, current.number
@@ -156,11 +150,9 @@ class Aggregator(StateMachine):
             self._go("end")
             self._run_keys = None
         elif self.complete:
-            self._go("last round over")
             self._serve(now)
 
     def receive(self, message: AnyMessage, sender: bytes, now: float) -> Message:
-        """Returns the answer to a message of an authenticated sender."""
         self.wake(now)  # a message can arrive before a timer that is already due
         match message:
             case GetManifest():
@@ -186,6 +178,7 @@ class Aggregator(StateMachine):
 
     def _open(self, now: float) -> None:
         self._enter(sign_round(self.number, self.parameters, run_id=self.opened.run_id, keys=self._keys), now)
+        self._save_checkpoint(now)
 
     def _enter(self, opening: bytes, now: float) -> None:
         self.opening = opening
@@ -301,10 +294,8 @@ class Aggregator(StateMachine):
         averaged = Averaged(peer=self.name, at=now, round=self.number, answers=len(self._answers))
         self.number += 1
         self._open(now)
-        self._save_checkpoint(now)
         self.observe(averaged)
         if self.complete:
-            self._go("last round over")
             self._serve(now)
         else:
             self._go("round over")
@@ -316,6 +307,7 @@ class Aggregator(StateMachine):
 
     def _serve(self, now: float) -> None:
         """Serves the trained model until every peer has it, at most for the length of a round."""
+        self._go("last round over")
         self.clear_alarm("deadline")
         self.set_alarm("end", now + self.opened.manifest.round_seconds)
 

@@ -77,16 +77,10 @@ class Contributor(StateMachine):
     """State machine of a peer in a run of private updates.
 
     Args:
-        opened: Verified manifest.
-        compute: Computes the peer's update.
-        keys: Keys that encrypt and verify.
-        randomness: Random choices of the peer.
-        learner: Address of the learner.
         name: Name of the peer in events.
         data_id: Names the peer's data in the ledger. It must not be derived from the data.
         ordinal: Number of the peer in a seeded run, 0 in a deployment.
         study: Whether the peer takes part in local runs only.
-        policy: Limits that the peer sets.
         ledger: Earlier releases of the peer's data.
     """
 
@@ -130,15 +124,10 @@ class Contributor(StateMachine):
 
     @property
     def over(self) -> bool:
-        """Whether the peer has finished, successfully or not."""
         return self.state is ContributorState.ENDED
 
     def start(self, now: float) -> None:
-        """Asks for the open round, unless the peer's policy refuses the run.
-
-        Raises:
-            LocalProtocolError: The peer was started before.
-        """
+        """Asks for the open round, unless the peer's policy refuses the run."""
         if self._started:
             raise LocalProtocolError("start() was called twice; create another Contributor for another run")
         self._started = True
@@ -164,8 +153,8 @@ class Contributor(StateMachine):
     def _go(self, event: str) -> None:
         self.state = after(event, state=self.state, table=TRANSITIONS)
 
-    def _end(self, outcome: Outcome, reason: Reason | None, now: float) -> None:
-        self._go("outcome")
+    def _end(self, outcome: Outcome, reason: Reason | None, now: float, *, event: str = "outcome") -> None:
+        self._go(event)
         self.outcome = Ended(peer=self.name, at=now, outcome=outcome, reason=reason)
         self.observe(self.outcome)
 
@@ -194,30 +183,24 @@ class Contributor(StateMachine):
             return
         self._heard_at = now
         if current.number == self.opened.manifest.rounds:
-            self._trained(current, now)
-        elif not self._answer(current, now):
-            self._poll_later(now)
-
-    def _trained(self, last: OpenedRound, now: float) -> None:
-        self._go("trained")
-        self.model = last.parameters
-        answered = self.ledger.last(self.opened.run_id) >= 0
-        self.outcome = Ended(peer=self.name, at=now, outcome=Outcome.REPORTED if answered else Outcome.LATE)
-        self.observe(self.outcome)
+            self.model = current.parameters
+            answered = self.ledger.last(self.opened.run_id) >= 0
+            self._end(Outcome.REPORTED if answered else Outcome.LATE, None, now, event="trained")
+        else:
+            self._answer(current, now)
 
     def _reject(self, about: str, now: float) -> None:
         self.observe(Rejected(peer=self.name, at=now, about=about))
 
     # -- answering -------------------------------------------------------------------------------------------------
 
-    def _answer(self, current: OpenedRound, now: float) -> bool:
-        """Sends this peer's contribution to a round. Returns False if it has none."""
-        box = self._contribution(current, now)
-        if box is None:
-            return False
-        self._go("opening")
-        self.send(self._learner, Contribute(current.round_id, box), self._on_reply, now, now + SEND_SECONDS)
-        return True
+    def _answer(self, current: OpenedRound, now: float) -> None:
+        sealed = self._contribution(current, now)
+        if sealed is None:
+            self._poll_later(now)
+        else:
+            self._go("opening")
+            self.send(self._learner, Contribute(current.round_id, sealed), self._on_reply, now, now + SEND_SECONDS)
 
     def _on_reply(self, reply: AnyMessage | None, _reason: str, now: float) -> None:
         if self.over:

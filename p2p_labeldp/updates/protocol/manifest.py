@@ -17,7 +17,6 @@ from typing import Annotated, Literal
 
 import msgspec
 import numpy as np
-import numpy.typing as npt
 from msgspec import Meta
 
 from p2p_labeldp.crypto.keys import KeyRing
@@ -28,6 +27,7 @@ from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 from p2p_labeldp.updates.accounting.epsilon import Rounds
 from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
+from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.separated import Separated
 
 KIND, OPENING_KIND = "federation", "federated round"
@@ -39,7 +39,6 @@ LARGEST_PARAMETER = 1e100
 """Largest size of a parameter. Above it products overflow, and which peers' products overflow would reveal something
 about their data."""
 
-Vector = npt.NDArray[np.float64]
 Positive = Annotated[float, Meta(gt=0, le=1e100)]
 Numbers = Annotated[tuple[float, ...], Meta(max_length=MAX_DIMENSION)]
 
@@ -153,14 +152,7 @@ _contribution_decoder = msgspec.msgpack.Decoder(Contribution)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenedFederation:
-    """Manifest whose signature was verified.
-
-    Args:
-        run_id: SHA-256 of the signed envelope.
-        learner: Id of the learner that signed it.
-        manifest: Its content.
-        mechanism: Mechanism of its peers.
-    """
+    """Manifest that the ``learner`` with this id has signed. ``run_id`` is the SHA-256 of the signed envelope."""
 
     run_id: bytes
     learner: bytes
@@ -170,13 +162,7 @@ class OpenedFederation:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class OpenedRound:
-    """Number and model of a round, from a message whose signature was verified.
-
-    Args:
-        round_id: SHA-256 of the signed envelope.
-        number: Number of the round, from 0. The number after the last round marks the trained model.
-        parameters: Model, shape (dimension,).
-    """
+    """Number, from 0, and model of a round, from a verified opening. ``round_id`` is the SHA-256 of its envelope."""
 
     round_id: bytes
     number: int

@@ -38,7 +38,6 @@ class MaskedContributor(StateMachine):
     Args:
         run: Parameters that all rounds' masked sums share. Its ``round_id`` holds the id of the run.
         rounds: Number of rounds that the guarantee is for.
-        keys: The peer's keys.
         secret: Secret from which the peer's masks derive. It unmasks every update of the run, so it must not outlive
             the run or derive from a key that does.
         others: Each member's public key for encrypted messages between peers.
@@ -96,13 +95,13 @@ class MaskedContributor(StateMachine):
         return Refusal("out_of_turn")
 
     def _open(self, data: bytes) -> Member:
-        terms = replace(self._run, round_id=lists.digest(data))
-        if self._round is None or self._round[0].terms != terms:
+        parameters = replace(self._run, round_id=lists.digest(data))
+        if self._round is None or self._round[0].terms != parameters:
             opening = decode_payload(data, _decoder)
-            lists.check_length(opening.parameters, size=8, count=terms.length)
+            lists.check_length(opening.parameters, size=8, count=parameters.length)
             if opening.run_id != self._run.round_id or not self._number < opening.number < self._rounds:
                 raise MalformedMessage("the round is over, or does not belong to this run")
-            member = Member(terms, keys=self._keys, secret=self._secret, channels=self._channels)
+            member = Member(parameters, keys=self._keys, secret=self._secret, channels=self._channels)
             self._number = opening.number
             self._round = member, self._values(opening.number, np.frombuffer(opening.parameters, dtype="<f8"))
         return self._round[0]
@@ -124,7 +123,6 @@ class MaskedAggregator(StateMachine):
         run: As for ``MaskedContributor``.
         manifest: Number and length of the rounds, and the learning rate.
         average: Turns a sum into an average.
-        initial: The first model.
         keys: The learner's keys, which also open the peers' vectors.
         addresses: Address of each peer, by id.
     """

@@ -17,9 +17,6 @@ class UpdatePolicy:
         classes: Expected label space, in order.
         features: Expected number of features.
         learner: Id of the expected learner, 32 bytes.
-
-    Raises:
-        ConfigurationError: A limit is not a number above 0.
     """
 
     epsilon: float | None = None

@@ -26,7 +26,7 @@ def store(tmp_path):
 
 
 def started(store, terms=TERMS):
-    averager, elapsed = _aggregator(terms, keys=KEYS, coins=randomness.replay(5, 0), log=store.facts(), store=store)
+    averager, elapsed = _aggregator(terms, keys=KEYS, choices=randomness.replay(5, 0), log=store.facts(), store=store)
     averager.start(elapsed)
     for effect in averager.effects():
         store(effect.fact)
@@ -82,7 +82,7 @@ def test_a_damaged_state_is_refused_and_nothing_is_opened(store, fact, damaged):
     ]  # fmt: skip
     for read, refused in ((hurt, True), (log, False)):
         with pytest.raises(ConfigurationError, match=r"^--state: damaged") if refused else contextlib.nullcontext():
-            _aggregator(TERMS, keys=KEYS, coins=randomness.replay(5, 0), log=read, store=store)
+            _aggregator(TERMS, keys=KEYS, choices=randomness.replay(5, 0), log=read, store=store)
     assert store.facts() == log
 
 
