@@ -12,7 +12,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import numpy as np
-import numpy.typing as npt
 
 from p2p_labeldp import randomness
 from p2p_labeldp.config import Config, Updates, config_hash
@@ -36,7 +35,6 @@ from p2p_labeldp.updates.engines import population, virtual
 from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, FederationTerms, Trained, UpdateStudy, standardised
 from p2p_labeldp.updates.engines.masked import MaskedRun
 from p2p_labeldp.updates.mechanisms.masked_average import MaskedAverage
-from p2p_labeldp.updates.mechanisms.noisy_average import NoisyAverage
 from p2p_labeldp.updates.mechanisms.separated import Separated
 from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.regression import Model, Vector
@@ -163,23 +161,13 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
                 f"the other settings result in {value:g}; the maximum is {LARGEST_PARAMETER:g}",
                 field=f"updates.{name}",
             )
-    with renaming_field({"sigma": "updates.sigma"}):
-        NoisyAverage(
-            dimension=model.dimension,
-            projection=planned.projection,
-            expected_cohort=planned.expected_cohort,
-            sigma=noise.sigma,
-        ).check_reports(peers)
-    masked = None
-    if chosen.masked:
-        masked = masking.average_of(config, planned, dimension=model.dimension, sigma=noise.sigma)
-    shift, scale = _public_scale(split.test_features)
+    shift, spread = split.test_features.mean(axis=0), split.test_features.std(axis=0)  # these rows are public
     busy = table.named(engine).has_processes
     parameters = FederationTerms(
         model=chosen.model,
         classes=split.label_space.classes,
         shift=tuple(shift.tolist()),
-        scale=tuple(scale.tolist()),
+        scale=tuple(np.where(spread > 0, spread, 1.0).tolist()),
         population=peers,
         sampling_rate=chosen.sampling_rate,
         rounds=chosen.rounds,
@@ -196,6 +184,11 @@ def prepare(config: Config, *, engine: str, seed: int, data_directory: str | Non
         poll_seconds=chosen.poll_seconds or (max(0.25, peers / POLLS_A_SECOND) if busy else VIRTUAL_POLL_SECONDS),
         study=True,
     )
+    with renaming_field({"sigma": "updates.sigma"}):
+        parameters.manifest(run_key=bytes(32), opened=0.0).average.check_reports(peers)
+    masked = None
+    if chosen.masked:
+        masked = masking.average_of(config, planned, dimension=model.dimension, sigma=noise.sigma)
     return Prepared(
         config=config,
         engine=engine,
@@ -223,12 +216,6 @@ def _noise(planned: Rounds, chosen: Updates) -> SideBySide:
         return side_by_side(planned, epsilon=chosen.central_epsilon, delta=chosen.delta, sigma=chosen.sigma)
     except ConfigurationError as exc:
         raise ConfigurationError(str(exc).removeprefix(f"{exc.field}: "), field="updates.central_epsilon") from exc
-
-
-def _public_scale(held_out: npt.NDArray[np.float64]) -> tuple[Vector, Vector]:
-    """Returns each feature's mean and standard deviation in the public rows; the latter is 1 for a constant feature."""
-    scale = held_out.std(axis=0)
-    return held_out.mean(axis=0), np.where(scale > 0, scale, 1.0)
 
 
 def play(prepared: Prepared, *, on_fact: Callable[[Event], None] = lambda _event: None) -> Trained:

@@ -1,10 +1,12 @@
 """Finished cells are not run again after an interruption."""
 
-from dataclasses import dataclass
+import math
+from dataclasses import dataclass, replace
 
 import pytest
 
-from lib.finished import Finished, finish
+from lib.finished import Finished, finish, once
+from lib.frame import Simulation
 
 SETTINGS = {"seed": 1, "levels": (0.5, 1.0)}
 
@@ -95,3 +97,25 @@ def test_two_processes_give_the_same_results_as_one(path):
             found.append(kept.values)
     assert found[0] == found[1]
     assert len(found[0]) == 2
+
+
+@dataclass(frozen=True)
+class Point:
+    round: int
+    epsilon: float
+
+
+def test_curve_is_computed_once_with_a_folder_and_each_time_without(tmp_path):
+    curve, computed = [Point(0, math.inf), Point(1, 0.1)], []
+
+    def rows():
+        computed.append(True)
+        yield from curve
+
+    saving = Simulation(name="tiny", quick=False, out=tmp_path, folders={"parts": tmp_path / "parts"})
+    assert once(saving, "a", Point, rows) == once(saving, "a", Point, rows) == curve
+    assert len(computed) == 1
+    once(saving, "b", Point, rows)
+    once(replace(saving, quick=True), "a", Point, rows)
+    once(replace(saving, folders={}), "a", Point, rows)
+    assert len(computed) == 4

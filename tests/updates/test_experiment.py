@@ -139,7 +139,7 @@ def test_bulk_sampling_equals_the_choice_of_each_peer():
     ("changes", "terms", "field"),
     [
         (["updates.model=oracle"], {}, "updates.model"),
-        (["updates.central_epsilon=1e-9"], {}, "updates.central_epsilon"),
+        (["updates.central_epsilon=1e-9", "updates.sampling_rate=1"], {}, "updates.central_epsilon"),
         (["updates.sampling_rate=1e-120"], {}, "updates.sigma"),  # as large as that takes, no manifest holds it
         (["updates.max_radius=1e100"], {}, "updates.projection"),
         ([], {"engine": "magic"}, "engine"),

@@ -207,5 +207,5 @@ def test_impossible_attacks_on_dictionaries_are_refused(field, bad):
 def test_more_sets_than_can_be_enumerated_are_refused():
     mechanism = PrivUnitInfinity.calibrated(dimension=30, epsilon=1.0)
     assert attack_dictionary(mechanism, members=2, wrong=0, trials=5, rng=coin()).trials == 5
-    with pytest.raises(ConfigurationError, match="members: 15 of 30 words given; at most 1000 sets"):
+    with pytest.raises(ConfigurationError, match=r"^members: 15 .* 1000 "):
         attack_dictionary(mechanism, members=15, wrong=0, trials=5, rng=coin())

@@ -5,4 +5,8 @@
 - ``scalar``: mechanisms for the length
 - ``noisy_average``: average of a round's reports with Gaussian noise
 - ``report_sum``: samples the sum of many reports, for simulations of large models
+
+Anyone who knows the state of the generator ``rng`` can compute the true value from an output. NumPy's PCG64 and Philox
+can be reconstructed from their output, and one release shows enough of it, so they are for seeded runs only. A
+deployment needs a generator that is keyed by a secret of the operating system (``keyed_stream``).
 """

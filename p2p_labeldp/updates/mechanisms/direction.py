@@ -94,7 +94,7 @@ class Direction(ABC):
 
     @abstractmethod
     def privatise(self, update: Update, rng: np.random.Generator) -> Vector:
-        """Privatises one update and returns shape (d,), float64. ``rng`` must be unpredictable; see ``privunit``."""
+        """Privatises one update and returns shape (d,), float64. ``rng`` must be keyed by a secret."""
 
     @abstractmethod
     def privatise_many(self, updates: Update, rng: np.random.Generator) -> Vector:

@@ -7,13 +7,8 @@ cap {v : |v| = 1, <v, u> >= gamma}, otherwise uniformly from its complement on t
 
 so that E[Z | u] = u. The exact epsilon and the density of V are those in ``direction``.
 
-Randomness. Anyone who knows the generator's state can compute u. NumPy's PCG64 and Philox can be reconstructed from
-their output, and one release shows enough of it, so they are for seeded runs only. A deployment needs a generator that
-is keyed by a secret of the operating system (``keyed_stream``).
-
-Floating point. The guarantee is about the distribution above, over the reals. The last bits of doubles would reveal
-more and are rounded away before the release (``output_grid``). The rounded distribution matches the one over the reals
-up to about 2^-22. Drawing a direction exactly is an open problem.
+The guarantee is about this distribution over the reals. Drawing a direction exactly is an open problem;
+``output_grid`` says how close the rounded doubles come.
 
 Source: Bhowmick, Duchi, Freudiger, Kapoor, Rogers, arXiv 1812.00984 (PrivUnit2). The sampling of the cap, the optimum
 for the exact epsilon and the moments are derived in this project.

@@ -9,8 +9,6 @@ The exact epsilon and the density of Z relative to N(0, sigma^2 I) are those in 
 largest for a given epsilon where m(gamma) = gamma. There sigma = 1/gamma and Z has covariance sigma^2 I. Outputs are
 unbounded. A learner that clips reports must consider the tail of their norm, which is of order sigma sqrt(d).
 
-On randomness see ``privunit``.
-
 Source: Asi, Feldman, Talwar, "Optimal Algorithms for Mean Estimation under Local Differential Privacy", ICML 2022
 (arXiv 2205.02466).
 """

@@ -10,8 +10,6 @@ The exact epsilon is that in ``direction``, because u only affects the output th
 epsilon, m_k = (e^eps - 1) M_k / (1 + (e^eps - 1) P_k). m_(k+1) > m_k exactly if m_k > 2k/d - 1, so the best threshold
 is the first k with m_k <= 2k/d - 1. It is found by bisection.
 
-On randomness see ``privunit``.
-
 Source: Bhowmick et al., arXiv 1812.00984 (PrivUnit-infinity). The optimum for the exact epsilon is derived in this
 project.
 """
@@ -19,6 +17,7 @@ project.
 from __future__ import annotations
 
 import math
+from bisect import bisect_left
 from dataclasses import dataclass
 
 import numpy as np
@@ -53,13 +52,11 @@ class PrivUnitInfinity(Direction):
         """Returns the ``epsilon``-locally private mechanism with the smallest error (epsilon 1e-6 to 1e5)."""
         check_dimension(dimension)
         target = just_below(check_epsilon(epsilon))
-        below, k = dimension // 2, dimension  # the optimum lies in (below, k]
-        while k - below > 1:
-            middle = (below + k) // 2
-            if math.exp(_log_constant(dimension, middle, target)) <= (2 * middle - dimension) / dimension:
-                k = middle
-            else:
-                below = middle
+
+        def reached(k: int) -> bool:
+            return math.exp(_log_constant(dimension, k, target)) <= (2 * k - dimension) / dimension
+
+        k = bisect_left(range(dimension), True, lo=dimension // 2 + 1, key=reached)
         return cls(dimension=dimension, epsilon=float(epsilon), threshold_agreements=k, epsilon_exact=target)
 
     @property

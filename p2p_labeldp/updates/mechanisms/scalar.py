@@ -14,8 +14,6 @@ numbers, and its index is drawn by comparing integers, so its digits reveal only
 ScalarDP has an equally spaced grid, and its error is the same for all lengths. ScalarRelDP has a geometric grid,
 and its error is relative to r, which suits the small updates late in training.
 
-On randomness see ``privunit``.
-
 Source: Bhowmick et al., arXiv 1812.00984 (ScalarDP, ScalarRelDP). The variances are derived in this project.
 """
 

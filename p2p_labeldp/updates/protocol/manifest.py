@@ -31,6 +31,7 @@ from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.separated import Separated
 
 KIND, OPENING_KIND = "federation", "federated round"
+_CONTRIBUTION = "contribution"
 MAX_DIMENSION = 48_000
 """Largest number of parameters. The shift and scale of as many features, nine bytes a number, still fit a manifest.
 Only the population engine accepts more."""
@@ -222,7 +223,7 @@ def seal_contribution(
     """Encrypts a peer's answer for a round. All answers have the same length; None means no update."""
     values = np.zeros(dimension) if update is None else update
     content = Contribution(ordinal, update is not None, values.astype("<f8").tobytes())
-    return keys.seal(run_key, msgspec.msgpack.encode(content), info=_info(round_id, keys.peer_id))
+    return keys.seal(run_key, msgspec.msgpack.encode(content), info=box_info(_CONTRIBUTION, round_id, keys.peer_id))
 
 
 def open_contribution(
@@ -234,15 +235,11 @@ def open_contribution(
         AuthenticationFailed: Decryption failed, or the answer was made for another peer or round.
         MalformedMessage: The content is invalid, or has numbers that are not finite.
     """
-    content = decode_payload(keys.open(box, info=_info(round_id, peer_id)), _contribution_decoder)
+    content = decode_payload(keys.open(box, info=box_info(_CONTRIBUTION, round_id, peer_id)), _contribution_decoder)
     update = _vector(content.values, dimension)
     if not np.isfinite(update).all():
         raise MalformedMessage("an entry of the update is not finite")
     return content.ordinal, update if content.counts else None
-
-
-def _info(round_id: bytes, peer_id: bytes) -> bytes:
-    return box_info("contribution", round_id, peer_id)
 
 
 def _vector(data: bytes, dimension: int) -> Vector:

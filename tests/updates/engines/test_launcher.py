@@ -18,7 +18,7 @@ from p2p_labeldp.updates.engines import launcher, virtual
 from p2p_labeldp.updates.engines.interface import TrainedModel, specs_of
 from p2p_labeldp.updates.engines.learner import Order
 from p2p_labeldp.updates.engines.peers import run_contributors
-from updates.engines.little_study import LABELS, TERMS, study
+from updates.engines.twelve_peers import LABELS, TERMS, local_run
 
 pytestmark = pytest.mark.processes
 
@@ -27,40 +27,40 @@ QUICK = msgspec.structs.replace(TERMS, round_seconds=60.0, poll_seconds=0.1)
 
 def test_processes_train_the_model_of_the_other_engines():
     heard = []
-    played = launcher.play(study(simulated_clock=True, terms=QUICK), on_fact=heard.append)
-    assert played.model == virtual.play(study()).model
-    assert [fact.outcome for fact in played.facts if isinstance(fact, Ended)] == [Outcome.REPORTED] * len(LABELS)
-    assert sum(isinstance(fact, Contributed) for fact in heard) == len(LABELS) * TERMS.rounds
-    assert [fact.answers for fact in heard if isinstance(fact, Averaged)] == [len(LABELS)] * TERMS.rounds
+    played = launcher.play(local_run(simulated_clock=True, terms=QUICK), on_fact=heard.append)
+    assert played.model == virtual.play(local_run()).model
+    assert [event.outcome for event in played.facts if isinstance(event, Ended)] == [Outcome.REPORTED] * len(LABELS)
+    assert sum(isinstance(event, Contributed) for event in heard) == len(LABELS) * TERMS.rounds
+    assert [event.answers for event in heard if isinstance(event, Averaged)] == [len(LABELS)] * TERMS.rounds
     assert played.messages > 4 * len(LABELS) * TERMS.rounds  # two requests each, and their replies
     assert played.bytes > 0
 
 
 def test_packed_peers_and_peers_without_a_seed_train_too():
-    packed = launcher.play(study(simulated_clock=True, terms=QUICK, peers_per_process=5))
-    assert packed.model == virtual.play(study()).model
-    own = launcher.play(study(simulated_clock=True, terms=QUICK, seed=None, peers_per_process=12))
+    packed = launcher.play(local_run(simulated_clock=True, terms=QUICK, peers_per_process=5))
+    assert packed.model == virtual.play(local_run()).model
+    own = launcher.play(local_run(simulated_clock=True, terms=QUICK, seed=None, peers_per_process=12))
     assert own.model.complete
     assert own.model.parameters != packed.model.parameters
 
 
 def test_a_killed_peer_delays_one_round_only():
     # The first round has to be longer than the pause between two looks whether it is open: six seconds.
-    one = study(simulated_clock=True, terms=msgspec.structs.replace(QUICK, round_seconds=20.0))
+    one = local_run(simulated_clock=True, terms=msgspec.structs.replace(QUICK, round_seconds=20.0, poll_seconds=1.0))
     killed = []
 
-    def on_fact(fact):
-        if isinstance(fact, Averaged) and fact.round == 1 and not killed:
+    def on_fact(event):
+        if isinstance(event, Averaged) and event.round == 1 and not killed:
             victim = next(pid for pid in peers_of(os.getpid()) if pid not in killed)
             os.kill(victim, signal.SIGKILL)
             killed.append(victim)
 
     played = launcher.play(one, on_fact=on_fact)
     assert played.model.complete
-    answers = [fact.answers for fact in played.facts if isinstance(fact, Averaged)]
+    answers = [event.answers for event in played.facts if isinstance(event, Averaged)]
     assert answers[:2] == [12, 12]
     assert answers[-1] == 11
-    outcomes = [fact.outcome for fact in played.facts if isinstance(fact, Ended)]
+    outcomes = [event.outcome for event in played.facts if isinstance(event, Ended)]
     assert sorted(outcomes) == [Outcome.FAILED] + [Outcome.REPORTED] * 11
 
 
@@ -115,7 +115,7 @@ class Learner:
         """Returns when the learner has finished a round."""
         while self._over < number:
             *lines, self._unread = (self._unread + os.read(self.reading, 4096)).split(b"\n")
-            rounds = [fact.round for fact in map(events.decode, lines) if isinstance(fact, Averaged)]
+            rounds = [event.round for event in map(events.decode, lines) if isinstance(event, Averaged)]
             self._over = max([self._over, *rounds])
 
 
@@ -124,7 +124,7 @@ async def test_a_learner_killed_between_rounds_continues_with_the_same_model(tmp
     learner.start()
     where = Address(Keys(bytes.fromhex("22" * 32)).peer_id, "127.0.0.1", learner.port)
     peers = asyncio.ensure_future(
-        run_contributors(specs_of(study(terms=QUICK), learner=where), lambda _fact: None, stopped=asyncio.Event())
+        run_contributors(specs_of(local_run(terms=QUICK), learner=where), lambda _event: None, stopped=asyncio.Event())
     )
     loop = asyncio.get_running_loop()
     for number in (1, 4):
@@ -135,5 +135,5 @@ async def test_a_learner_killed_between_rounds_continues_with_the_same_model(tmp
     model = await loop.run_in_executor(None, learner.trained)
     os.close(learner.reading)
     os.close(learner.writing)
-    whole = virtual.play(study()).model
+    whole = virtual.play(local_run()).model
     assert model == whole

@@ -13,7 +13,7 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed, RunOpened
 from p2p_labeldp.updates.engines.learner import _aggregator
-from updates.engines.little_study import TERMS
+from updates.engines.twelve_peers import TERMS
 
 KEYS = Keys(b"\x22" * 32)
 
@@ -26,21 +26,21 @@ def store(tmp_path):
 
 
 def started(store, terms=TERMS):
-    averager, elapsed = _aggregator(terms, keys=KEYS, choices=randomness.replay(5, 0), log=store.facts(), store=store)
-    averager.start(elapsed)
-    for effect in averager.effects():
+    aggregator, elapsed = _aggregator(terms, keys=KEYS, choices=randomness.replay(5, 0), log=store.facts(), store=store)
+    aggregator.start(elapsed)
+    for effect in aggregator.effects():
         store(effect.fact)
-    return averager
+    return aggregator
 
 
 def test_a_new_run_is_saved_with_its_key_before_it_is_announced(store):
-    averager = started(store)
+    aggregator = started(store)
     opened, checkpoint = store.facts()
     assert isinstance(opened, RunOpened)
-    assert opened.manifest == averager.envelope
-    assert Keys(opened.run_secret).sealing_public == averager.opened.manifest.run_key
+    assert opened.manifest == aggregator.envelope
+    assert Keys(opened.run_secret).sealing_public == aggregator.opened.manifest.run_key
     assert isinstance(checkpoint, Checkpoint)
-    assert checkpoint.opening == averager.opening
+    assert checkpoint.opening == aggregator.opening
 
 
 def test_a_restarted_learner_continues_its_run_with_the_same_key_and_round(store):
@@ -62,23 +62,23 @@ def test_a_saved_run_with_other_parameters_is_refused(store):
 
 
 @pytest.mark.parametrize(
-    ("fact", "damaged"),
+    ("event", "damaged"),
     [
-        (Checkpoint, lambda fact: {"opening": fact.opening[:-1]}),
-        (Checkpoint, lambda fact: {"opening": altered(fact.opening, -100)}),
-        (Checkpoint, lambda fact: {"cohorts": (3,)}),
-        (RunOpened, lambda fact: {"manifest": b""}),
+        (Checkpoint, lambda event: {"opening": event.opening[:-1]}),
+        (Checkpoint, lambda event: {"opening": altered(event.opening, -100)}),
+        (Checkpoint, lambda event: {"cohorts": (3,)}),
+        (RunOpened, lambda event: {"manifest": b""}),
         (
             RunOpened,
-            lambda fact: {"run_secret": bytes(32)},
+            lambda event: {"run_secret": bytes(32)},
         ),  # no contribution would open, and all cohorts would be empty
     ],
 )
-def test_a_damaged_state_is_refused_and_nothing_is_opened(store, fact, damaged):
+def test_a_damaged_state_is_refused_and_nothing_is_opened(store, event, damaged):
     started(store)
     log = store.facts()
     hurt = [
-        msgspec.structs.replace(one, **damaged(one)) if isinstance(one, fact) else one for one in log
+        msgspec.structs.replace(one, **damaged(one)) if isinstance(one, event) else one for one in log
     ]  # fmt: skip
     for read, refused in ((hurt, True), (log, False)):
         with pytest.raises(ConfigurationError, match=r"^--state: damaged") if refused else contextlib.nullcontext():
@@ -91,5 +91,5 @@ def test_a_finished_run_stays_finished(store):
     first.close(1.0)
     for effect in first.effects():
         store(effect.fact)
-    assert [type(fact) for fact in store.facts()] == [Checkpoint, RunClosed]
+    assert [type(event) for event in store.facts()] == [Checkpoint, RunClosed]
     assert started(store).over

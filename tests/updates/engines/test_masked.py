@@ -46,7 +46,7 @@ def test_the_shares_of_the_honest_summed_peers_alone_give_the_stated_epsilon():
 
 def test_messages_do_not_show_who_was_sampled():
     half, everyone = (experiment.play(prepared(f"updates.sampling_rate={rate}")).facts for rate in (0.5, 1))
-    assert any(isinstance(fact, Exchanged) for fact in half)
+    assert any(isinstance(event, Exchanged) for event in half)
     assert half == everyone
 
 
@@ -64,7 +64,7 @@ def test_rounds_go_on_without_as_many_peers_as_are_tolerated(missing, summed):
     network.add(learner, LEARNER)
     network.run(until=1000.0)
     assert learner.over
-    assert [fact.answers for fact in network.facts if isinstance(fact, Averaged)] == summed
+    assert [event.answers for event in network.facts if isinstance(event, Averaged)] == summed
 
 
 def test_a_peer_takes_each_round_once_and_with_a_new_mask_key():

@@ -12,7 +12,7 @@ from p2p_labeldp.protocol.messages import ManifestReply
 from p2p_labeldp.updates.engines import peers
 from p2p_labeldp.updates.engines.interface import specs_of
 from p2p_labeldp.updates.protocol.manifest import sign_manifest
-from updates.engines.little_study import TERMS, study
+from updates.engines.twelve_peers import TERMS, local_run
 
 LEARNER, RUN = Keys(b"L" * 32), Keys(b"R" * 32)
 
@@ -25,10 +25,10 @@ async def shown(monkeypatch, **changes):
         return ManifestReply(sign_manifest(manifest, LEARNER), 0.0)
 
     monkeypatch.setattr(peers, "fetch_manifest", fetched)
-    facts, stopped = [], asyncio.Event()
-    specs = specs_of(study(), learner=Address(LEARNER.peer_id, "127.0.0.1", 1), ordinals=[0])
-    await asyncio.wait_for(peers.run_contributors(specs, facts.append, stopped=stopped), 300.0)
-    return facts
+    recorded, stopped = [], asyncio.Event()
+    specs = specs_of(local_run(), learner=Address(LEARNER.peer_id, "127.0.0.1", 1), ordinals=[0])
+    await asyncio.wait_for(peers.run_contributors(specs, recorded.append, stopped=stopped), 300.0)
+    return recorded
 
 
 @pytest.mark.parametrize(
@@ -41,8 +41,8 @@ async def shown(monkeypatch, **changes):
     ],
 )
 async def test_a_peer_refuses_a_run_that_it_cannot_take_part_in(monkeypatch, changes, about):
-    facts = await shown(monkeypatch, **changes)
-    (ended,) = [fact for fact in facts if isinstance(fact, Ended)]
+    recorded = await shown(monkeypatch, **changes)
+    (ended,) = [event for event in recorded if isinstance(event, Ended)]
     assert (ended.outcome, ended.reason) == (Outcome.REFUSED, Reason.POLICY)
-    (rejected,) = [fact for fact in facts if isinstance(fact, Rejected)]
+    (rejected,) = [event for event in recorded if isinstance(event, Rejected)]
     assert about in rejected.about

@@ -16,12 +16,12 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.updates.engines import population, virtual
 from p2p_labeldp.updates.engines.interface import compute_of, model_of, specs_of, standardised, trained
-from updates.engines.little_study import FEATURES, LABELS, TERMS, study
+from updates.engines.twelve_peers import FEATURES, LABELS, TERMS, local_run
 from updates.protocol.little_run import facts_of
 
 
 def test_the_seed_determines_the_model():
-    first, again, other = (virtual.play(study(seed=seed)) for seed in (5, 5, 6))
+    first, again, other = (virtual.play(local_run(seed=seed)) for seed in (5, 5, 6))
     assert first.model == again.model
     assert first.facts == again.facts
     assert first.model.parameters != other.model.parameters
@@ -29,40 +29,40 @@ def test_the_seed_determines_the_model():
 
 
 def test_every_peer_answers_every_round_and_ends():
-    played = virtual.play(study())
-    assert sum(isinstance(fact, Contributed) for fact in played.facts) == len(LABELS) * TERMS.rounds
-    assert [fact.outcome for fact in played.facts if isinstance(fact, Ended)] == [Outcome.REPORTED] * len(LABELS)
+    played = virtual.play(local_run())
+    assert sum(isinstance(event, Contributed) for event in played.facts) == len(LABELS) * TERMS.rounds
+    assert [event.outcome for event in played.facts if isinstance(event, Ended)] == [Outcome.REPORTED] * len(LABELS)
     assert sum(played.model.cohorts) == sum(played.model.participations.values())
     assert len(played.model.cohorts) == TERMS.rounds
 
 
 def test_the_duration_ends_when_the_last_peer_has_the_model():
-    played = virtual.play(study())
-    assert played.seconds == max(fact.at for fact in played.facts if isinstance(fact, Ended))
+    played = virtual.play(local_run())
+    assert played.seconds == max(event.at for event in played.facts if isinstance(event, Ended))
     assert played.seconds < TERMS.round_seconds  # after which the last alarm rings, of a round that was long over
 
 
 def test_latency_changes_the_order_of_events_but_not_the_model():
-    slow = virtual.play(study(), latency=(0.5, 1.5))
-    assert slow.model == virtual.play(study()).model
+    slow = virtual.play(local_run(), latency=(0.5, 1.5))
+    assert slow.model == virtual.play(local_run()).model
 
 
 def test_a_budget_holds_for_each_peer():
     level = 6.0
-    played = virtual.play(study(budget=2 * level))
-    free = virtual.play(study())
+    played = virtual.play(local_run(budget=2 * level))
+    free = virtual.play(local_run())
     assert max(free.model.participations.values()) > 2
     assert max(played.model.participations.values()) == 2
 
 
 def test_without_a_seed_no_two_runs_are_the_same():
-    first, again = (virtual.play(study(seed=None)) for _ in range(2))
+    first, again = (virtual.play(local_run(seed=None)) for _ in range(2))
     assert first.model.complete
     assert first.model.parameters != again.model.parameters
 
 
 def test_a_peer_gets_only_its_own_example():
-    (spec,) = specs_of(study(), learner=Address(bytes(32), "learner", 1), ordinals=[3])
+    (spec,) = specs_of(local_run(), learner=Address(bytes(32), "learner", 1), ordinals=[3])
     assert spec.features == tuple(FEATURES[3])
     assert spec.label == LABELS[3]
     told = msgspec.msgpack.encode(spec)
@@ -71,20 +71,20 @@ def test_a_peer_gets_only_its_own_example():
 
 
 def test_a_peer_with_its_ledger_on_disk_is_killed_and_restarted_and_changes_nothing(tmp_path):
-    whole = virtual.play(study()).model
+    whole = virtual.play(local_run()).model
     for after in range(3):
         network = VirtualNetwork(rng=random.Random(0))
-        averager, peers = virtual.cast(study())
-        network.add(averager, virtual.LEARNER.address())
+        aggregator, peers = virtual.cast(local_run())
+        network.add(aggregator, virtual.LEARNER.address())
         spec, keys = peers[0]
         path, left = tmp_path / f"state-{after}", iter(range(after, -1, -1))
 
-        def start(path=path, spec=spec, keys=keys, network=network, left=left, opened=averager.opened):
+        def start(path=path, spec=spec, keys=keys, network=network, left=left, opened=aggregator.opened):
             store = Store(path, peer_id=keys.peer_id.hex())
             machine = spec.contributor(opened, keys=keys, earlier=store.contributions())
 
-            def keep(fact):
-                store(fact)
+            def keep(event):
+                store(event)
                 if next(left, None) == 0:  # the event is stored, but nothing after it was sent
                     store.close()
                     network.at(network.now + 5.0, start)
@@ -94,9 +94,9 @@ def test_a_peer_with_its_ledger_on_disk_is_killed_and_restarted_and_changes_noth
 
         start()
         for other, ring in peers[1:]:
-            virtual.join(network, averager.opened, other, ring)
+            virtual.join(network, aggregator.opened, other, ring)
         network.run(until=1000.0)
-        assert trained(averager) == whole
+        assert trained(aggregator) == whole
 
 
 def test_features_are_standardised_by_what_is_public_and_outliers_are_shortened():
@@ -117,23 +117,27 @@ def test_bad_data_are_found_before_any_round_by_their_own_peer():
 def test_a_chosen_scale_does_not_show_which_peers_have_large_features():
     """Values above .9 overflow when they are divided by 5e-309. A peer that stayed away would reveal that it has
     one."""
-    hostile = study(terms=msgspec.structs.replace(TERMS, scale=(5e-309, 1.0, 1.0)))
+    hostile = local_run(terms=msgspec.structs.replace(TERMS, scale=(5e-309, 1.0, 1.0)))
     large = ~np.isfinite(standardised(FEATURES, hostile.terms)).all(axis=1)
     assert 0 < large.sum() < len(large)
     played = virtual.play(hostile)
-    assert [fact.outcome for fact in played.facts if isinstance(fact, Ended)] == [Outcome.REPORTED] * len(large)
-    assert sum(isinstance(fact, Contributed) for fact in played.facts) == len(large) * TERMS.rounds
-    complained = {fact.peer for fact in played.facts if isinstance(fact, Rejected) and "update refused" in fact.about}
+    assert [event.outcome for event in played.facts if isinstance(event, Ended)] == [Outcome.REPORTED] * len(large)
+    assert sum(isinstance(event, Contributed) for event in played.facts) == len(large) * TERMS.rounds
+    complained = {
+        event.peer for event in played.facts if isinstance(event, Rejected) and "update refused" in event.about
+    }
     assert complained == set(np.flatnonzero(large).tolist())  # in their own logs alone
-    assert played.model.participations == virtual.play(study()).model.participations
+    assert played.model.participations == virtual.play(local_run()).model.participations
     assert population.play(hostile).model.parameters == played.model.parameters
 
 
 def test_peers_refuse_a_run_with_a_larger_epsilon_than_they_accept():
     def started(epsilon_direction):
-        averager = virtual.cast(study(terms=msgspec.structs.replace(TERMS, epsilon_direction=epsilon_direction)))[0]
-        told, keys = virtual.cast(study())[1][0]
-        peer = told.contributor(averager.opened, keys=keys)
+        aggregator = virtual.cast(local_run(terms=msgspec.structs.replace(TERMS, epsilon_direction=epsilon_direction)))[
+            0
+        ]
+        told, keys = virtual.cast(local_run())[1][0]
+        peer = told.contributor(aggregator.opened, keys=keys)
         peer.start(0.0)
         return peer, facts_of(peer.effects(), Rejected)
 
@@ -145,14 +149,14 @@ def test_peers_refuse_a_run_with_a_larger_epsilon_than_they_accept():
 
 
 def test_a_peers_budget_includes_saved_releases(tmp_path):
-    averager, peers = virtual.cast(study(budget=12.0))
+    aggregator, peers = virtual.cast(local_run(budget=12.0))
     spec, keys = peers[0]
     with contextlib.closing(Store(tmp_path / "state", peer_id=keys.peer_id.hex())) as store:
         for number in range(2):
             store(earlier(number))
-        ledger = spec.contributor(averager.opened, keys=keys, earlier=store.contributions()).ledger
+        ledger = spec.contributor(aggregator.opened, keys=keys, earlier=store.contributions()).ledger
     assert (ledger.budget, ledger.affords("0", 6.0)) == (12.0, False)
-    assert spec.contributor(averager.opened, keys=keys).ledger.affords("0", 6.0)
+    assert spec.contributor(aggregator.opened, keys=keys).ledger.affords("0", 6.0)
 
 
 def earlier(number):

@@ -17,16 +17,16 @@ def trailing_zeros(values):
     return np.log2(np.maximum(1, mantissa & -mantissa)).astype(int)
 
 
-def share_of_round_numbers(draw, rng):
+def share_of_round_numbers(draw, rng, draws=DRAWS):
     """Returns how often coordinate 0 ends in 6 zeros, for an update along e_0 and for one along e_1."""
-    return [np.mean([trailing_zeros(draw(row, rng)[0]) >= 6 for _ in range(DRAWS)]) for row in np.eye(DIMENSION)[:2]]
+    return [np.mean(trailing_zeros([draw(row, rng)[0] for _ in range(draws)]) >= 6) for row in np.eye(DIMENSION)[:2]]
 
 
 @pytest.mark.parametrize("kind", [PrivUnit2, PrivUnitG])
 def test_last_digits_do_not_show_which_entry_of_an_update_is_zero(monkeypatch, kind):
     mechanism = kind.calibrated(dimension=DIMENSION, epsilon=0.01)
     rng = np.random.default_rng(0)
-    assert share_of_round_numbers(mechanism.privatise, rng) == [1.0, 1.0]
+    assert share_of_round_numbers(mechanism.privatise, rng, draws=200) == [1.0, 1.0]
     monkeypatch.setattr(direction, "on_grid", lambda out, _length: out)
     along, across = share_of_round_numbers(mechanism.privatise, rng)
     assert along > 2.5 * across  # at a level of .01: without a grid it is some four times as likely

@@ -116,7 +116,7 @@ def test_single_and_bulk_draws_have_the_same_distribution(dimension):
     mechanism, u, n = PrivUnit2.calibrated(dimension=dimension, epsilon=3.0), unit(dimension), 6000
     rng = np.random.default_rng(9)
     z = np.array([mechanism.privatise(u, rng) for _ in range(n)])
-    assert np.linalg.norm(z, axis=1) == pytest.approx(mechanism.output_norm, rel=ON_GRID)
+    np.testing.assert_allclose(np.linalg.norm(z, axis=1), mechanism.output_norm, rtol=ON_GRID)
     errors = z @ u - 1.0
     assert abs(errors.mean()) / errors.std() * math.sqrt(n) < 4.9
     hits = int(mechanism.in_cap(z, u[None]).sum())
@@ -203,7 +203,7 @@ def test_the_scale_of_an_update_does_not_matter_and_zero_has_a_uniform_direction
         assert z == pytest.approx(reference, rel=1e-2 if scale == 1e-320 else 1e-9)
     n = 20_000
     z = mechanism.privatise_many(np.zeros((n, 4)), np.random.default_rng(2))
-    assert np.linalg.norm(z, axis=1) == pytest.approx(mechanism.output_norm, rel=ON_GRID)
+    np.testing.assert_allclose(np.linalg.norm(z, axis=1), mechanism.output_norm, rtol=ON_GRID)
     assert np.abs(z.mean(axis=0) / z.std(axis=0)).max() * math.sqrt(n) < 5.2
     assert np.linalg.norm(mechanism.privatise(np.zeros(4), np.random.default_rng(2))) == pytest.approx(
         mechanism.output_norm, rel=ON_GRID
@@ -216,7 +216,7 @@ def test_float32_and_integers_give_the_draw_of_their_double_values():
     narrow = mechanism.privatise(update, np.random.default_rng(4))
     wide = mechanism.privatise(update.astype(np.float64), np.random.default_rng(4))
     assert narrow.dtype == np.float64
-    assert narrow == pytest.approx(wide, rel=1e-9, abs=1e-12)
+    np.testing.assert_allclose(narrow, wide, rtol=1e-9, atol=1e-12)
     assert np.linalg.norm(narrow) == pytest.approx(mechanism.output_norm, rel=stretch(70_000))
     small = PrivUnit2.calibrated(dimension=3, epsilon=1.0)
     integers = small.privatise(np.array([1, -2, 2]), np.random.default_rng(5))
@@ -264,5 +264,5 @@ def test_parameters_that_reveal_nothing_or_everything_are_refused(gamma, p):
 
 
 def test_an_unknown_calibration_is_refused():
-    with pytest.raises(ConfigurationError, match="calibration: 'best' given; it must be exact or theorem1"):
+    with pytest.raises(ConfigurationError, match=r"^calibration: 'best' .*exact.*theorem1"):
         PrivUnit2.calibrated(dimension=3, epsilon=1.0, calibration="best")

@@ -132,7 +132,7 @@ def test_samples_have_the_enumerated_distribution(dimension, k):
     single = np.array([mechanism.privatise(u, rng) for _ in range(n // 10)])
     powers = 2 ** np.arange(dimension)[::-1]
     for z in (many, single):
-        assert np.abs(z) == pytest.approx(mechanism.output_norm, rel=1e-14)
+        np.testing.assert_allclose(np.abs(z), mechanism.output_norm, rtol=1e-14)
         counts = np.bincount(((z > 0) @ powers).astype(int), minlength=2**dimension)
         assert chisquare(counts, expected * len(z) / n).pvalue > 1e-6
 

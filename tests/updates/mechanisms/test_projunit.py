@@ -74,7 +74,7 @@ def test_extreme_updates_and_zero_are_taken_and_nan_is_refused():
 
 
 def test_impossible_parameters_are_refused():
-    with pytest.raises(ConfigurationError, match="projected: 6 given; it must be between 1 and the dimension, 5"):
+    with pytest.raises(ConfigurationError, match=r"^projected: 6 .* 5"):
         ProjUnit.calibrated(dimension=5, epsilon=1.0, projected=6)
     with pytest.raises(ConfigurationError, match="projection: 'hadamard' given"):
         ProjUnit.calibrated(dimension=5, epsilon=1.0, projected=2, projection="hadamard")

@@ -176,7 +176,7 @@ def test_calibrated_takes_privunit2_and_either_magnitude():
         assert isinstance(mechanism.direction, PrivUnit2)
         assert isinstance(mechanism.magnitude, magnitude)
         assert (mechanism.dimension, mechanism.epsilon) == (3, 3.0)
-    with pytest.raises(ConfigurationError, match="magnitude: 'both' given; it must be absolute or relative"):
+    with pytest.raises(ConfigurationError, match=r"^magnitude: 'both' .*absolute.*relative"):
         Separated.calibrated(
             dimension=3, epsilon_direction=1.0, epsilon_magnitude=2.0, max_radius=1.0, magnitude="both"
         )

@@ -57,7 +57,7 @@ def opened(of=MANIFEST):
     return envelope, federation.open_federation(envelope, keys=LEARNER, learner=LEARNER.peer_id)
 
 
-def averager(of=MANIFEST, *, log=(), seed=SEED):
+def aggregator(of=MANIFEST, *, log=(), seed=SEED):
     envelope, run = opened(of)
     return Aggregator(
         envelope=envelope,
@@ -75,12 +75,12 @@ def pull(parameters):
     return np.asarray(parameters) - np.array([1.0, 2.0, 2.0]) / 3
 
 
-def contributor(ordinal=0, of=MANIFEST, *, compute=pull, ledger=None, coins=None, budget=None, **terms):
+def contributor(ordinal=0, of=MANIFEST, *, compute=pull, ledger=None, choices=None, budget=None, **terms):
     return Contributor(
         opened=opened(of)[1],
         compute=compute,
         keys=keys(ordinal),
-        randomness=coins or randomness.replay(SEED, ordinal),
+        randomness=choices or randomness.replay(SEED, ordinal),
         learner=Address(LEARNER.peer_id, "learner", 1),
         name=ordinal,
         ordinal=ordinal,
@@ -95,7 +95,7 @@ def opening_of(number=0, parameters=(0.0, 0.0, 0.0), of=MANIFEST):
     return federation.sign_round(number, np.array(parameters), run_id=run.run_id, keys=LEARNER)
 
 
-def box_in(contribution, ordinal=0, of=MANIFEST):
+def content_of(contribution, ordinal=0, of=MANIFEST):
     """Returns (ordinal, update or None) of a peer's contribution."""
     return federation.open_contribution(
         contribution.sealed,
@@ -124,12 +124,12 @@ class Disk:
     def __init__(self, dies_at=None, *, written=True):
         self.facts, self.dies_at, self.written = [], dies_at, written
 
-    def __call__(self, fact):
-        if not isinstance(fact, stored_events.KINDS):
+    def __call__(self, event):
+        if not isinstance(event, stored_events.KINDS):
             return
         dies = self.dies_at is not None and len(self.facts) == self.dies_at
         if not dies or self.written:
-            self.facts.append(stored_events.decode(stored_events.encode(fact)))
+            self.facts.append(stored_events.decode(stored_events.encode(event)))
         if dies:
             self.dies_at = None
             raise Killed
@@ -139,7 +139,7 @@ def network():
     return VirtualNetwork(rng=random.Random(0))
 
 
-def play(of=MANIFEST, *, peers=None, until=200.0, disk=None, averaging=averager, hurt=None):
+def play(of=MANIFEST, *, peers=None, until=200.0, disk=None, averaging=aggregator, hurt=None):
     """Runs all rounds. A party that its disk crashes restarts within a second, with its stored events.
 
     Args:

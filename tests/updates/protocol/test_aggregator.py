@@ -221,7 +221,7 @@ def test_a_peer_that_never_answers_costs_one_deadline():
     def seconds(peers):
         lives, net = play(peers=peers)
         assert lives[-1].complete
-        return [fact.at for fact in net.facts if isinstance(fact, Averaged)]
+        return [event.at for event in net.facts if isinstance(event, Averaged)]
 
     with_all = seconds(None)
     assert with_all[-1] < 10.0  # six rounds
@@ -275,7 +275,7 @@ def test_a_round_waits_again_for_a_peer_that_returns():
 
 
 def openings(disk):
-    return [fact.opening for fact in disk.facts if isinstance(fact, Checkpoint)]
+    return [event.opening for event in disk.facts if isinstance(event, Checkpoint)]
 
 
 WHOLE = Disk()
@@ -301,15 +301,15 @@ def test_a_peer_killed_at_any_write_changes_nothing(dies_at, written):
     lives, net = play(hurt=(1, disk))
     assert disk.dies_at is None
     assert lives[-1].parameters.tobytes() == UNHURT.parameters.tobytes()
-    assert [fact.round for fact in disk.facts] == list(range(6))
-    assert not any(isinstance(fact, Rejected) for fact in net.facts)
+    assert [event.round for event in disk.facts] == list(range(6))
+    assert not any(isinstance(event, Rejected) for event in net.facts)
 
 
 def test_a_learner_without_its_checkpoint_trains_another_model():
     class Blank(Disk):
-        def __call__(self, fact):
+        def __call__(self, event):
             try:
-                super().__call__(fact)
+                super().__call__(event)
             except Killed:
                 self.facts.clear()
                 raise

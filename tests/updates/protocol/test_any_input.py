@@ -69,7 +69,7 @@ class ContributorUnderAnyInput(AnyInput):
         assert all(boxes[one.round_id] == one.sealed for one in contributions)  # a repeat is the same
         assert set(boxes.values()) <= {entry.box for entry in entries}  # stored before it was sent
         assert len(self.facts_of(Ended)) == self.machine.over
-        assert all(fact.about.isprintable() for fact in self.facts_of(Rejected))
+        assert all(event.about.isprintable() for event in self.facts_of(Rejected))
 
     @rule(opening=st.sampled_from(OPENINGS), answered=st.booleans())
     def hears_of_a_round(self, opening, answered):
@@ -81,7 +81,7 @@ class ContributorUnderAnyInput(AnyInput):
 UPDATES = st.sampled_from([None, None, np.ones(3), np.full(3, 1e200), np.full(3, np.nan), np.ones(2)])
 
 
-class AveragerUnderAnyInput(AnyInput):
+class AggregatorUnderAnyInput(AnyInput):
     """A learner of four peers."""
 
     visited: set = set()  # noqa: RUF012  of all runs
@@ -122,7 +122,7 @@ class AveragerUnderAnyInput(AnyInput):
     def replied(self, message, reply):
         assert isinstance(reply, ManifestReply | RoundReply | Done | Refusal)
         if isinstance(reply, RoundReply) and reply.opening:
-            assert reply.opening in [fact.opening for fact in self.facts_of(Checkpoint)]  # on disk before it is seen
+            assert reply.opening in [event.opening for event in self.facts_of(Checkpoint)]  # on disk before it is seen
 
     def check(self):
         self.visited.add(self.machine.state)
@@ -137,7 +137,7 @@ class AveragerUnderAnyInput(AnyInput):
         assert sum(self.machine.cohorts) <= arrived == len(self.machine._counted)
         assert all(0 <= cohort <= little.MANIFEST.population for cohort in self.machine.cohorts)
         assert len(self.machine._known) <= little.MANIFEST.population
-        assert all(fact.about.isprintable() for fact in self.facts_of(Rejected))
+        assert all(event.about.isprintable() for event in self.facts_of(Rejected))
 
     @rule(data=st.data(), sender=MESSAGE_SENDERS)
     def is_contributed_to(self, data, sender):
@@ -159,7 +159,7 @@ class AveragerUnderAnyInput(AnyInput):
         self.hears(GetManifest("peer", 1), sender)
 
 
-CASES = {ContributorUnderAnyInput: contributor.ContributorState, AveragerUnderAnyInput: aggregator.AggregatorState}
+CASES = {ContributorUnderAnyInput: contributor.ContributorState, AggregatorUnderAnyInput: aggregator.AggregatorState}
 
 
 @pytest.mark.parametrize("machine", CASES)
@@ -188,7 +188,7 @@ def test_a_learner_that_shows_a_model_before_it_is_on_disk_is_found(monkeypatch)
     """Another control."""
     monkeypatch.setattr(aggregator.Aggregator, "_save_checkpoint", lambda _self, _now: None)
     with pytest.raises(AssertionError):
-        run_state_machine_as_test(AveragerUnderAnyInput, settings=SETTINGS)
+        run_state_machine_as_test(AggregatorUnderAnyInput, settings=SETTINGS)
 
 
 def test_the_event_of_a_contribution_does_not_reveal_its_content():

@@ -9,7 +9,7 @@ from updates.protocol.little_run import (
     LEARNER,
     MANIFEST,
     SEED,
-    box_in,
+    content_of,
     contributor,
     facts_of,
     keys,
@@ -52,7 +52,7 @@ def sent(effects):
     return next((e for e in effects if isinstance(e, Send)), None)
 
 
-def first_box(peer, opening=None):
+def first_contribution(peer, opening=None):
     return sent(polled(peer, opening or opening_of(of=peer.opened.manifest))).message
 
 
@@ -61,10 +61,10 @@ def test_a_selected_peer_saves_its_privatised_update_before_it_sends_it():
     effects = polled(peer, opening_of(of=EVERYBODY))
     message = sent(effects).message
     assert isinstance(message, Contribute)
-    ordinal, update = box_in(message, of=EVERYBODY)
-    coins = randomness.replay(SEED, 0).update_generator(round_id=b"", number=0)
+    ordinal, update = content_of(message, of=EVERYBODY)
+    choices = randomness.replay(SEED, 0).update_generator(round_id=b"", number=0)
     assert ordinal == 0
-    assert (update == EVERYBODY.mechanism.privatise(pull(np.zeros(3)), coins)).all()
+    assert (update == EVERYBODY.mechanism.privatise(pull(np.zeros(3)), choices)).all()
     (entry,) = facts_of(effects, ContributedAs)
     assert (entry.epsilon, entry.box) == (6.0, message.sealed)
 
@@ -72,7 +72,7 @@ def test_a_selected_peer_saves_its_privatised_update_before_it_sends_it():
 def test_peers_take_part_with_the_probability_in_the_manifest():
     counts = 0
     for i in range(400):
-        _, update = box_in(first_box(contributor(i % 200, coins=randomness.replay(i, i % 200))), i % 200)
+        _, update = content_of(first_contribution(contributor(i % 200, choices=randomness.replay(i, i % 200))), i % 200)
         counts += update is not None
     assert 150 < counts < 250  # 5 deviations: fails with probability 6e-7
     assert MANIFEST.takes_part(2**63 - 1)
@@ -83,9 +83,9 @@ def test_peers_take_part_with_the_probability_in_the_manifest():
 def test_only_the_decrypted_contribution_shows_whether_a_peer_takes_part():
     lengths, holds = set(), set()
     for i in range(20):
-        message = first_box(contributor(i))
+        message = first_contribution(contributor(i))
         lengths.add(len(message.sealed))
-        holds.add(box_in(message, i)[1] is not None)
+        holds.add(content_of(message, i)[1] is not None)
     assert holds == {True, False}
     assert len(lengths) == 1
 
@@ -97,21 +97,19 @@ def test_peers_compute_an_update_even_if_they_do_not_take_part():
         computed.append(1)
         return pull(parameters)
 
-    holds = [box_in(first_box(contributor(i, compute=compute)), i)[1] is not None for i in range(10)]
+    holds = [content_of(first_contribution(contributor(i, compute=compute)), i)[1] is not None for i in range(10)]
     assert set(holds) == {True, False}
     assert len(computed) == 10
 
 
 def test_a_zero_update_is_released_like_any_other():
     def box(compute):
-        return box_in(first_box(contributor(of=EVERYBODY, compute=compute)), of=EVERYBODY)[1]
+        return content_of(first_contribution(contributor(of=EVERYBODY, compute=compute)), of=EVERYBODY)[1]
 
     assert np.isfinite(box(np.zeros_like)).all()
     mechanism = EVERYBODY.mechanism
-    draws = [
-        mechanism.privatise(np.zeros(3), randomness.replay(i, 0).update_generator(round_id=b"", number=0))
-        for i in range(4000)
-    ]
+    rng = np.random.default_rng(0)
+    draws = [mechanism.privatise(np.zeros(3), rng) for _ in range(4000)]
     deviation = np.std(draws, axis=0) / 4000**0.5
     assert (np.abs(np.mean(draws, axis=0)) < 5 * deviation).all()  # unbiased: no direction is made up
     with np.errstate(invalid="ignore"):
@@ -121,37 +119,39 @@ def test_a_zero_update_is_released_like_any_other():
 def test_a_peer_with_a_nan_update_privatises_zeros_instead():
     broken = contributor(of=EVERYBODY, compute=nothing_finite)
     effects = polled(broken, opening_of(of=EVERYBODY))
-    _, update = box_in(sent(effects).message, of=EVERYBODY)
+    _, update = content_of(sent(effects).message, of=EVERYBODY)
     (refused,) = facts_of(effects, Rejected)
     assert "update refused" in refused.about
     assert broken.ledger.spent("data") == 6.0
-    zero = box_in(first_box(contributor(of=EVERYBODY, compute=np.zeros_like)), of=EVERYBODY)[1]
+    zero = content_of(first_contribution(contributor(of=EVERYBODY, compute=np.zeros_like)), of=EVERYBODY)[1]
     assert (update == zero).all()
     usual = polled(contributor(of=EVERYBODY), opening_of(of=EVERYBODY))  # control: a finite update is used
     assert not facts_of(usual, Rejected)
-    assert (box_in(sent(usual).message, of=EVERYBODY)[1] != zero).any()
+    assert (content_of(sent(usual).message, of=EVERYBODY)[1] != zero).any()
 
 
 def test_the_mechanism_refuses_nan_too():
     broken = contributor(of=EVERYBODY, compute=lambda parameters: parameters + np.nan)
     effects = polled(broken, opening_of(of=EVERYBODY))
     assert facts_of(effects, Rejected)
-    assert np.isfinite(box_in(sent(effects).message, of=EVERYBODY)[1]).all()
+    assert np.isfinite(content_of(sent(effects).message, of=EVERYBODY)[1]).all()
 
 
 def test_a_restarted_peer_sends_the_same_contribution_for_the_same_round():
     first = contributor(of=EVERYBODY)
-    box = first_box(first)
+    box = first_contribution(first)
     (entry,) = first.ledger._entries.values()
     again = contributor(of=EVERYBODY, ledger=UpdateLedger([entry]))
     effects = polled(again, opening_of(of=EVERYBODY))
     assert sent(effects).message == box
     assert not facts_of(effects, ContributedAs)
-    lost = first_box(contributor(of=EVERYBODY))  # without its ledger: another seal, around the same draw
+    lost = first_contribution(contributor(of=EVERYBODY))  # without its ledger: another seal, around the same draw
     assert lost.sealed != box.sealed
-    assert (box_in(lost, of=EVERYBODY)[1] == box_in(box, of=EVERYBODY)[1]).all()
-    other = first_box(contributor(of=EVERYBODY, coins=randomness.replay(SEED + 1, 0)))  # another secret: another draw
-    assert (box_in(other, of=EVERYBODY)[1] != box_in(box, of=EVERYBODY)[1]).any()
+    assert (content_of(lost, of=EVERYBODY)[1] == content_of(box, of=EVERYBODY)[1]).all()
+    other = first_contribution(
+        contributor(of=EVERYBODY, choices=randomness.replay(SEED + 1, 0))
+    )  # another secret: another draw
+    assert (content_of(other, of=EVERYBODY)[1] != content_of(box, of=EVERYBODY)[1]).any()
 
 
 def test_a_peer_does_not_answer_a_second_model_for_one_round():
@@ -164,14 +164,16 @@ def test_a_peer_does_not_answer_a_second_model_for_one_round():
     assert sent(effects) is None
     assert "second model" in facts_of(effects, Rejected)[0].about
     assert peer.ledger.spent("data") == 6.0
-    assert first_box(contributor(of=EVERYBODY), other)  # a peer that has not answered the round takes either
+    assert first_contribution(contributor(of=EVERYBODY), other)  # a peer that has not answered the round takes either
 
 
 def test_random_choices_of_a_deployed_peer_depend_on_the_model_it_was_sent():
     secret = randomness.Secret(bytes(32))
     rounds = [opening_of(of=EVERYBODY), opening_of(parameters=(1e-9, 0.0, 0.0), of=EVERYBODY)]
     draws = [
-        box_in(first_box(contributor(of=EVERYBODY, coins=secret, compute=np.zeros_like), one), of=EVERYBODY)[1]
+        content_of(
+            first_contribution(contributor(of=EVERYBODY, choices=secret, compute=np.zeros_like), one), of=EVERYBODY
+        )[1]
         for one in (*rounds, rounds[0])
     ]
     assert (draws[0] != draws[1]).any()
@@ -183,7 +185,7 @@ def test_a_peer_without_budget_sends_contributions_without_updates():
         peer, holds, now = contributor(of=EVERYBODY, budget=budget), [], 0.0
         for number in range(5):
             send = sent(polled(peer, opening_of(number, of=EVERYBODY), now=now))
-            holds.append(box_in(send.message, of=EVERYBODY)[1] is not None)
+            holds.append(content_of(send.message, of=EVERYBODY)[1] is not None)
             now += 1.0
             peer.answered(send.send_id, Done(), now)
             peer.effects()

@@ -27,6 +27,6 @@ TERMS = FederationTerms(
 )
 
 
-def study(**changes):
+def local_run(**changes):
     given = {"terms": TERMS, "features": FEATURES, "labels": LABELS, "seed": 5, **changes}
     return UpdateStudy(**given)
