@@ -24,9 +24,6 @@ def checked(chosen: Updates, *, engine: str, peers: int, dimension: int) -> Upda
 
     The clipping norm ``projection`` becomes ``max_radius``. Epsilon and delta are reduced by a small margin, because
     the peers add discrete noise and the accountant assumes continuous noise.
-
-    Raises:
-        ConfigurationError: The engine or a setting cannot be combined with masks.
     """
     if table.named(engine).has_processes or (table.named(engine).has_peers and peers > MAX_GROUP):
         raise ConfigurationError(

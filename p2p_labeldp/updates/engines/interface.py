@@ -76,11 +76,7 @@ class FederationTerms(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def model_of(manifest: FederationManifest) -> Model:
-    """Returns the model that a manifest names.
-
-    Raises:
-        ConfigurationError: The model is unknown or has another number of parameters.
-    """
+    """Returns the model that a manifest names, if it is known and has the manifest's number of parameters."""
     model = regression.build(manifest.model, features=len(manifest.shift), classes=len(manifest.classes))
     if model.dimension != manifest.dimension:
         raise ConfigurationError(

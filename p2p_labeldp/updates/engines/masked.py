@@ -36,7 +36,7 @@ class MaskedRun:
         for number in range(self._manifest.rounds):
             total = self._average.noise(ShareWords(self._seed, number), members=peers)
             for ordinal in self._peers.cohort(number):
-                total += self._update(ordinal, parameters)
+                total += self._average.to_integers(self._peers.update(ordinal, parameters))
             parameters = self._manifest.step(parameters, self._average.of(total))
             on_fact(Averaged(peer="learner", round=number, answers=peers))
         return Trained(model=self._trained(parameters, complete=True), seconds=time.monotonic() - began)
@@ -89,10 +89,7 @@ class MaskedRun:
         """Returns one peer's noisy vector. An unsampled peer also computes its update, to prevent a timing leak."""
         takes_part = self._manifest.takes_part(Replay(self._seed, ordinal).sampling_word(round_id=b"", number=number))
         noise = self._average.noise(ShareWords(self._seed, number, first=ordinal), members=1)
-        return noise + takes_part * self._update(ordinal, parameters)
-
-    def _update(self, ordinal: int, parameters: Vector) -> Integers:
-        return self._average.to_integers(self._peers.update(ordinal, parameters))
+        return noise + takes_part * self._average.to_integers(self._peers.update(ordinal, parameters))
 
     def _trained(self, parameters: Vector, *, complete: bool) -> TrainedModel:
         """Returns the result of the run. Cohort sizes come from the seed, because the learner does not know them."""

@@ -120,11 +120,7 @@ class ProjUnit:
 
     def draw_projection(self, public: np.random.Generator) -> Vector:
         """Draws the projection matrix W, shape (k, d), from random numbers that peer and learner share. W must not
-        depend on the update.
-
-        Raises:
-            ConfigurationError: W would have more than 5e7 entries.
-        """
+        depend on the update, and has at most ``MAX_ENTRIES`` entries."""
         k, d = self.projected, self.dimension
         if k * d > MAX_ENTRIES:
             raise ConfigurationError(
@@ -143,11 +139,7 @@ class ProjUnit:
         return self.inner.privatise(self._checked(matrix) @ values.astype(np.float64), rng)
 
     def estimate(self, report: Vector, matrix: Vector) -> Vector:
-        """Returns the learner's estimate of update/|update|, shape (d,). It is unbiased over matrix and report.
-
-        Raises:
-            ConfigurationError: The report or matrix has the wrong shape, or the report has an entry that is not finite.
-        """
+        """Returns the learner's estimate of update/|update|, shape (d,). It is unbiased over matrix and report."""
         if np.shape(report) != (self.projected,) or not np.isfinite(report).all():
             raise ConfigurationError(
                 f"shape {np.shape(report)} given; {self.projected} finite numbers are needed", field="report"

@@ -317,11 +317,7 @@ class ScalarRelDP(GridScalar):
 
 
 def check_radii(radii: npt.ArrayLike) -> Vector:
-    """Returns lengths as doubles, shape (n,).
-
-    Raises:
-        ConfigurationError: An entry is negative, NaN, infinite, or not a number.
-    """
+    """Returns lengths as doubles, shape (n,), if all are finite numbers of at least 0."""
     values = np.asarray(radii)
     if values.dtype.kind not in "iuf" or values.ndim != 1:
         raise ConfigurationError(

@@ -56,7 +56,6 @@ class LogisticRegression:
 
     @property
     def dimension(self) -> int:
-        """Number of parameters: d weights and an intercept."""
         return self.features + 1
 
     def initial(self, seed: int) -> Vector:
@@ -86,7 +85,6 @@ class MultinomialRegression:
 
     @property
     def dimension(self) -> int:
-        """Number of parameters: d weights and an intercept for each of K classes."""
         return self.classes * (self.features + 1)
 
     def initial(self, seed: int) -> Vector:

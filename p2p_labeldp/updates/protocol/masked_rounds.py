@@ -95,13 +95,13 @@ class MaskedContributor(StateMachine):
         return Refusal("out_of_turn")
 
     def _open(self, data: bytes) -> Member:
-        parameters = replace(self._run, round_id=lists.digest(data))
-        if self._round is None or self._round[0].terms != parameters:
+        this_round = replace(self._run, round_id=lists.digest(data))
+        if self._round is None or self._round[0].terms != this_round:
             opening = decode_payload(data, _decoder)
-            lists.check_length(opening.parameters, size=8, count=parameters.length)
+            lists.check_length(opening.parameters, size=8, count=this_round.length)
             if opening.run_id != self._run.round_id or not self._number < opening.number < self._rounds:
                 raise MalformedMessage("the round is over, or does not belong to this run")
-            member = Member(parameters, keys=self._keys, secret=self._secret, channels=self._channels)
+            member = Member(this_round, keys=self._keys, secret=self._secret, channels=self._channels)
             self._number = opening.number
             self._round = member, self._values(opening.number, np.frombuffer(opening.parameters, dtype="<f8"))
         return self._round[0]
