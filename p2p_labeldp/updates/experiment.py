@@ -35,9 +35,10 @@ from p2p_labeldp.updates.engines import population, virtual
 from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, FederationTerms, Trained, UpdateStudy, standardised
 from p2p_labeldp.updates.engines.masked import MaskedRun
 from p2p_labeldp.updates.mechanisms.masked_average import MaskedAverage
+from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.mechanisms.separated import Separated
 from p2p_labeldp.updates.models import regression
-from p2p_labeldp.updates.models.regression import Model, Vector
+from p2p_labeldp.updates.models.regression import Model
 from p2p_labeldp.updates.protocol.manifest import LARGEST_PARAMETER, MAX_DIMENSION
 from p2p_labeldp.updates.result import Accuracy, FederatedResult
 

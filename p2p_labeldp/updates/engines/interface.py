@@ -25,12 +25,13 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Replay, Secret
+from p2p_labeldp.updates.mechanisms.norms import Vector
 from p2p_labeldp.updates.models import regression
 from p2p_labeldp.updates.models.local_update import LocalUpdate
 from p2p_labeldp.updates.models.regression import Model
 from p2p_labeldp.updates.protocol.aggregator import Aggregator
 from p2p_labeldp.updates.protocol.contributor import Compute, Contributor
-from p2p_labeldp.updates.protocol.manifest import FederationManifest, OpenedFederation, Vector
+from p2p_labeldp.updates.protocol.manifest import FederationManifest, OpenedFederation
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 PUBLIC_SEED = 0

@@ -17,7 +17,8 @@ from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.randomness import Replay
 from p2p_labeldp.updates.accounting.epsilon import PeerLedger
 from p2p_labeldp.updates.engines.interface import PUBLIC_SEED, Trained, TrainedModel, UpdateStudy, compute_of
-from p2p_labeldp.updates.protocol.manifest import FederationManifest, Vector
+from p2p_labeldp.updates.mechanisms.norms import Vector
+from p2p_labeldp.updates.protocol.manifest import FederationManifest
 
 MANY = 2**62
 

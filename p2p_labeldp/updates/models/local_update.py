@@ -17,8 +17,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from p2p_labeldp.errors import check_integer, check_number
-from p2p_labeldp.updates.mechanisms.norms import clip
-from p2p_labeldp.updates.models.regression import Features, Labels, Model, Vector
+from p2p_labeldp.updates.mechanisms.norms import Vector, clip
+from p2p_labeldp.updates.models.regression import Features, Labels, Model
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -34,7 +34,8 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.randomness import Stream
-from p2p_labeldp.updates.models.regression import Features, Labels, Vector
+from p2p_labeldp.updates.mechanisms.norms import Vector
+from p2p_labeldp.updates.models.regression import Features, Labels
 
 Rows = npt.NDArray[np.float32]
 

@@ -48,7 +48,8 @@ from p2p_labeldp.protocol.messages import (
 )
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed
 from p2p_labeldp.randomness import RoundRandomness
-from p2p_labeldp.updates.protocol.manifest import OpenedFederation, Vector, open_contribution, open_round, sign_round
+from p2p_labeldp.updates.mechanisms.norms import Vector
+from p2p_labeldp.updates.protocol.manifest import OpenedFederation, open_contribution, open_round, sign_round
 
 MAX_MISSES = 2
 

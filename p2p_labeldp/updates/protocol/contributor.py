@@ -41,7 +41,8 @@ from p2p_labeldp.protocol.messages import AnyMessage, Contribute, Done, GetRound
 from p2p_labeldp.protocol.peer.update_ledger import UpdateLedger
 from p2p_labeldp.protocol.stored_events import ContributedAs
 from p2p_labeldp.randomness import Randomness, RoundRandomness
-from p2p_labeldp.updates.protocol.manifest import OpenedFederation, OpenedRound, Vector, open_round, seal_contribution
+from p2p_labeldp.updates.mechanisms.norms import Vector
+from p2p_labeldp.updates.protocol.manifest import OpenedFederation, OpenedRound, open_round, seal_contribution
 from p2p_labeldp.updates.protocol.policy import UpdatePolicy
 
 PATIENCE_ROUNDS = 5.0

@@ -9,7 +9,7 @@ from updates.protocol.little_run import (
     MANIFEST,
     SEED,
     Disk,
-    averager,
+    aggregator,
     contribution,
     contributor,
     facts_of,
@@ -34,7 +34,7 @@ RUN_ID = opened()[1].run_id
 
 
 def started(of=MANIFEST, **terms):
-    learner = averager(of, **terms)
+    learner = aggregator(of, **terms)
     learner.start(0.0)
     learner.effects()
     return learner
@@ -182,7 +182,7 @@ def test_a_late_update_still_counts_after_a_restart():
     assert len(kept) == 1  # only for the new update; repeated and empty contributions add none
 
     def counted(log):
-        again = averager(log=log)
+        again = aggregator(log=log)
         again.start(12.0)
         assert (again.opening, again.cohorts) == (learner.opening, (0,))
         return again.participations
@@ -229,7 +229,7 @@ def test_a_peer_that_never_answers_costs_one_deadline():
     assert three[0] == 10.0
     assert three[-1] < 20.0
 
-    class Patient(type(averager())):
+    class Patient(type(aggregator())):
         """A learner that waits for every peer in every round."""
 
         def _on_deadline(self, now):
@@ -344,7 +344,7 @@ def test_a_closed_run_stays_closed_and_its_key_is_erased():
     lives, _ = play(disk=(disk := Disk()))
     assert isinstance(disk.facts[-1], RunClosed)
     assert lives[-1]._run_keys is None  # also erased from memory, so later contributions cannot be opened
-    again = averager(log=disk.facts)
+    again = aggregator(log=disk.facts)
     again.start(0.0)
     assert again.over
     assert again.parameters.tobytes() == lives[-1].parameters.tobytes()
@@ -369,7 +369,7 @@ def test_the_trained_model_is_accurate():
 def test_an_illegal_transition_raises_and_keeps_the_state():
     for state in AggregatorState:
         for event in {event for _, event in TRANSITIONS}:
-            learner = averager()
+            learner = aggregator()
             learner.state = state
             if (state, event) in TRANSITIONS:
                 learner._go(event)

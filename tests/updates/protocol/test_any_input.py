@@ -88,7 +88,7 @@ class AggregatorUnderAnyInput(AnyInput):
 
     def make(self):
         self.openings = {}
-        return little.averager()
+        return little.aggregator()
 
     def introduce(self):
         for i in range(1, 5):
