@@ -26,9 +26,8 @@ from p2p_labeldp.errors import LocalProtocolError
 from p2p_labeldp.events import Averaged, Rejected
 from p2p_labeldp.protocol.messages import Contribute, Done, GetManifest, GetRound, ManifestReply, Refusal, RoundReply
 from p2p_labeldp.protocol.stored_events import Checkpoint, RunClosed
-from p2p_labeldp.updates.protocol import aggregator
 from p2p_labeldp.updates.protocol import manifest as federation
-from p2p_labeldp.updates.protocol.aggregator import TRANSITIONS, AggregatorState
+from p2p_labeldp.updates.protocol.aggregator import MAX_MISSES, TRANSITIONS, AggregatorState
 
 RUN_ID = opened()[1].run_id
 
@@ -243,7 +242,7 @@ def test_a_peer_that_never_answers_costs_one_deadline():
 def test_a_peer_that_asks_and_never_answers_costs_two_deadlines():
     def waits(most):
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(aggregator, "MAX_MISSES", most)
+            patch.setattr("p2p_labeldp.updates.protocol.aggregator.MAX_MISSES", most)
             learner, now, waited = started(), 0.0, 0
             while not learner.complete:
                 number = learner.number
@@ -255,7 +254,7 @@ def test_a_peer_that_asks_and_never_answers_costs_two_deadlines():
                     learner.wake(now)
             return waited
 
-    assert waits(aggregator.MAX_MISSES) == 2
+    assert waits(MAX_MISSES) == 2
     assert waits(100) == MANIFEST.rounds  # a learner with more patience
 
 
