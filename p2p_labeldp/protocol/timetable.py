@@ -30,8 +30,9 @@ LOCAL_EXCHANGE_TIMES = 1.5
 SHORT_EXCHANGE_TIMES, SHORT_EXCHANGE_SECONDS = 3.0, 14.0  # up to this length, a larger margin costs little time
 LEAST_LOCAL_EXCHANGE_SECONDS = LEAST_EXCHANGE_SECONDS
 # Between loopback addresses no call is lost, so a deployment needs no room for further tries. Its peers share one disk,
-# and write four times as often in the exchange as for their rosters. If these were slow, the usual minimum stays.
-LOOPBACK_TIMES, LEAST_LOOPBACK_SECONDS = 4.0, 2.0
+# and write over four times as often in the exchange as for their rosters. Slow rosters thus restore the usual minimum.
+LOOPBACK_TIMES, LEAST_LOOPBACK_SECONDS = 6.0, 2.0
+_IDLE_ROSTER_SECONDS = 0.4  # part of the rosters' time that is no work: most peers take only a repeated one
 EXCHANGE_SECONDS_A_MEMBER = 0.01  # CPU time of a member's six requests; the learner sends each member the timetable too
 REPORT_TIMES, LEAST_REPORT_SECONDS = 0.4, 0.5
 
@@ -73,7 +74,7 @@ def make(
     else:  # over a network never shorter than in a local run, which would otherwise predict too many reports
         least = LEAST_EXCHANGE_SECONDS
         if loopback:
-            least = max(LEAST_LOOPBACK_SECONDS, min(least, LOOPBACK_TIMES * took))
+            least = max(LEAST_LOOPBACK_SECONDS, min(least, LOOPBACK_TIMES * (took - _IDLE_ROSTER_SECONDS)))
         needed = max(needed, least, EXCHANGE_TIMES * delivery)
     for_all = min(EXCHANGE_SECONDS_A_MEMBER * members, latest.exchange - latest.join)
     exchange = now + max(needed, for_all)

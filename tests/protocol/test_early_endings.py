@@ -273,13 +273,13 @@ def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, 
 
 
 @pytest.mark.parametrize(
-    ("local", "took", "seconds"), [(False, 0.1, 2), (False, 1, 4), (False, 1.75, 6), (False, 3, 9), (True, 0.1, 6)]
+    ("local", "took", "seconds"), [(False, 0.1, 2), (False, 0.9, 3), (False, 1.75, 6), (False, 3, 9), (True, 0.1, 6)]
 )
 def test_on_loopback_only_a_deployment_with_quick_rosters_has_a_shorter_exchange(study_of, local, took, seconds):
     parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
     opened = replace(parties.opened, manifest=msgspec.structs.replace(parties.opened.manifest, study=local))
     _, ends = timetable.make(opened, now=1.0, delivery=0.1, acceptance=took, keys=parties.learner_keys, loopback=True)
-    assert ends.exchange - 1 == seconds
+    assert ends.exchange - 1 == pytest.approx(seconds)
 
 
 @pytest.mark.parametrize(("third", "short"), [("::1", True), ("localhost", True), ("192.0.2.1", False), ("p", False)])

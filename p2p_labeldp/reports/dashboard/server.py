@@ -31,7 +31,7 @@ from aiohttp import web
 
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Event
-from p2p_labeldp.protocol.address import authority
+from p2p_labeldp.protocol.address import authority, is_loopback
 from p2p_labeldp.reports.dashboard.board import Board, Kind
 from p2p_labeldp.reports.dashboard.final_result import closing_of
 from p2p_labeldp.reports.dashboard.page import page
@@ -286,13 +286,6 @@ def serving(
         yield dashboard
     finally:
         dashboard.close()
-
-
-def is_loopback(host: str) -> bool:
-    """Returns whether only this computer can reach the host."""
-    with suppress(ValueError):
-        return ipaddress.ip_address(host).is_loopback
-    return host == "localhost"
 
 
 def addressed(header: str, own: str) -> bool:
