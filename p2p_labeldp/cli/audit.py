@@ -7,6 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
+from p2p_labeldp import config
 from p2p_labeldp.cli.options import measuring
 from p2p_labeldp.cli.options.data_source import Mechanism
 from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
@@ -114,8 +115,6 @@ def command(
 
 def _settings(overrides: list[str]) -> tuple[str, dict[str, float]]:
     """Returns the clock and the conditions that ``--set`` names. An audit reads no other key of a configuration."""
-    from p2p_labeldp import config
-
     for override in overrides:
         if not override.strip().startswith(("network.clock", "conditions.")):
             raise ConfigurationError(

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import typer
 
-if TYPE_CHECKING:
-    from p2p_labeldp.config import Config
+from p2p_labeldp import config
 
 HELP = """\
 `run` and `federate` accept these names.
@@ -20,20 +17,16 @@ Example:
 
 
 def command() -> None:
-    from p2p_labeldp import config
-
     names = config.known()
     width = max(len(name) for name in names)
     for name in names:
         typer.echo(f"{name:<{width}}  {_described(config.load(name))}")
 
 
-def _described(chosen: Config) -> str:
-    from p2p_labeldp.config import Updates
-
+def _described(chosen: config.Config) -> str:
     mechanism, clusters, updates = chosen.mechanism, chosen.clusters, chosen.updates
     peers = "a peer for each training row" if chosen.data.peers is None else f"{chosen.data.peers} peers"
-    if updates != Updates():
+    if updates != config.Updates():
         return (
             f"{chosen.data.name}, {peers}; for `federate`: {updates.rounds} rounds of updates, central epsilon"
             f" {updates.central_epsilon:g} at delta = {updates.delta:g}"

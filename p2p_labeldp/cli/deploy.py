@@ -15,10 +15,12 @@ from p2p_labeldp.cli.options.data_source import Overrides, TableOptions
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
+from p2p_labeldp.config import Config, locate, text_files
+from p2p_labeldp.deployment.shard import read_content
+from p2p_labeldp.engines.processes import machine_limits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
-    from p2p_labeldp.config import Config
     from p2p_labeldp.deployment.plan import Plan
 
 _SHARDS = 8  # without --peers; they fit the memory of a laptop
@@ -103,7 +105,6 @@ def compose(
     from p2p_labeldp.deployment import compose as composing
     from p2p_labeldp.deployment.files import as_yaml, secrets_owner, write
     from p2p_labeldp.deployment.plan import check_machine
-    from p2p_labeldp.engines.processes import machine_limits
 
     def hosts(peers: int, shards: int) -> list[str]:
         free = machine_limits.read().memory
@@ -185,10 +186,7 @@ def _plan(
     """
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import table_notes
-    from p2p_labeldp.config import locate, text_files
     from p2p_labeldp.deployment import plan as planning
-    from p2p_labeldp.deployment.shard import read_content
-    from p2p_labeldp.engines.processes import machine_limits
 
     overrides = [*(overrides or []), *([] if peers is None else [f"data.peers={peers}"])]
     fields = {} if peers is None else {"data.peers": "--peers"}

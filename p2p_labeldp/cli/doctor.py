@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from p2p_labeldp.engines.processes import NOT_ON_WINDOWS
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -48,7 +49,7 @@ def command(
     if state is not None:
         raise ConfigurationError("given without an invitation; add the invitation file to the command", field="--state")
 
-    from p2p_labeldp.engines.processes import NOT_ON_WINDOWS, capacity, machine_limits
+    from p2p_labeldp.engines.processes import capacity, machine_limits
 
     limits = machine_limits.read()
     fits = capacity.of(limits)
@@ -65,7 +66,6 @@ def command(
 
 def _lines(limits: MachineLimits, fits: Capacity) -> list[str]:
     from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS
-    from p2p_labeldp.engines.processes import NOT_ON_WINDOWS
 
     def line(resource: str, amount: int | None, text: Callable[[int], str]) -> str:
         peers = f"for {fits.by[resource]:,} peers" if resource in fits.by else "no limit"

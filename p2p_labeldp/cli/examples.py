@@ -8,6 +8,8 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.errors import ConfigurationError, refusing_path, renaming_field
 
 HELP = """\
@@ -33,8 +35,6 @@ def command(
     out: Annotated[str, typer.Option(metavar="DIR", help="Directory for the files; created if missing.")] = "people",
 ) -> None:
     from p2p_labeldp import config, experiment
-    from p2p_labeldp.cli.options import data_source
-    from p2p_labeldp.cli.output import new_file
 
     if count < 2:
         raise ConfigurationError(f"{count} given; at least 2 are needed", field="--count")

@@ -10,13 +10,15 @@ from typing import IO, TYPE_CHECKING, Annotated
 
 import typer
 
+from p2p_labeldp import config
 from p2p_labeldp.cli.options import data_source, measuring
 from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
 from p2p_labeldp.cli.output import answers, next_commands
+from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
 from p2p_labeldp.errors import renaming_field
+from p2p_labeldp.events import Averaged, Event
 
 if TYPE_CHECKING:
-    from p2p_labeldp.events import Event
     from p2p_labeldp.updates.result import FederatedResult
 
 HELP = """\
@@ -66,11 +68,8 @@ def command(
     as_json: Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")] = False,
     quiet: answers.Quiet = False,
 ) -> None:
-    from p2p_labeldp import config
-
     chosen = config.load(configuration or DEFAULT, overrides or [])  # first, so that its errors appear at once
 
-    from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
     from p2p_labeldp.updates import experiment, result
 
     with renaming_field(data_source.OF_ROUNDS):
@@ -105,8 +104,6 @@ def watching(file: IO[str], *, rounds: int) -> Iterator[Callable[[Event], None]]
     """Yields a callback that prints the last finished round: on a terminal in place, elsewhere every few seconds."""
     from rich.console import Console
     from rich.text import Text
-
-    from p2p_labeldp.events import Averaged
 
     status = Console(file=file, highlight=False).status("peers are starting") if file.isatty() else None
     write = measuring.progress_lines(False, time.monotonic, file)

@@ -16,6 +16,7 @@ from p2p_labeldp.cli.options.policy import MaxEpsilon, MaxLocalEpsilon
 from p2p_labeldp.cli.options.serving import Bind, bind_of
 from p2p_labeldp.cli.options.study import InvitationFile, Lines
 from p2p_labeldp.errors import ConfigurationError, PrivacyError, renaming_field
+from p2p_labeldp.sites import codes
 
 if TYPE_CHECKING:
     from p2p_labeldp.sites.invitation import Invitation
@@ -137,8 +138,6 @@ def _hidden_rows(given: str | None, option: str) -> tuple[str, ...]:
 
 def _check_code(given: str | None, invited: Invitation) -> None:
     """Checks that the user knows the invitation's code. Never prints it: the user must get it from the organiser."""
-    from p2p_labeldp.sites import codes
-
     if given is None:
         typer.echo(
             "Call the office at a number that you already had. Do not use a code that came with the file.", err=True

@@ -23,6 +23,7 @@ from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.cli.peer import label_space_of
 from p2p_labeldp.errors import ConfigurationError, cause, check_integer, refusing_path
 from p2p_labeldp.network.options import peer_id
+from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.learner import Proposal
@@ -162,8 +163,6 @@ def check(
     *,
     limits: Limits,
 ) -> int:
-    from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
-
     policy = limits.policy(enrolment_key)
     expected = peer_id(learner, field="--learner")
     policy = replace(policy, learner=expected, classes=None if classes is None else label_space_of(classes).classes)
@@ -184,7 +183,6 @@ def check(
 
 
 def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[str]:
-    from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE
     from p2p_labeldp.protocol.peer.policy import disagreement
 
     parameters = opened.manifest
@@ -286,8 +284,6 @@ def _secret_in(secret_file: Path) -> bytes:
 
 
 def _read(file: str, *, field: str = "FILE") -> bytes:
-    from p2p_labeldp.protocol.messages import MAX_ENVELOPE_BYTES
-
     with refusing_path(file, "read", field=field), Path(file).open("rb") as opened:
         return opened.read(MAX_ENVELOPE_BYTES + 1)
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from p2p_labeldp import config
 from p2p_labeldp.cli.options import measuring
 from p2p_labeldp.cli.options.data_source import Mechanism, Overrides
 from p2p_labeldp.cli.output import answers
@@ -78,8 +79,6 @@ def command(
     quiet: answers.Quiet = False,
     steps: measuring.Steps = 300_000,
 ) -> None:
-    from p2p_labeldp import config
-
     chosen = config.load(configuration, overrides or [])  # before slow imports, so that errors appear at once
     wanted = _parsed(sizes)
 

@@ -10,15 +10,16 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from p2p_labeldp import events
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
+from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.deployment.shard import read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.network.options import address_of, bind_of, keys_of
 
 if TYPE_CHECKING:
-    from p2p_labeldp.data.labels import Example, LabelSpace
-    from p2p_labeldp.events import Ended, Event
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.network.tls import Tls
@@ -143,9 +144,9 @@ def command(
         on_event = Announcer(log.say, log.hear)
     elif as_text:
         on_event = Announcer(lambda line: typer.echo(f"{'':10}{line}", err=True), _say)
-    ends: list[Ended] = []
+    ends: list[events.Ended] = []
 
-    def outcome(ended: Ended) -> None:
+    def outcome(ended: events.Ended) -> None:
         ends.append(ended)
         tell_outcome(ended, as_json=as_json)
 
@@ -164,8 +165,8 @@ def command(
 def take_part(
     parties: Sequence[PeerSetup],
     *,
-    tell: Callable[[Event], None] | None,
-    ended: Callable[[Ended], None],
+    tell: Callable[[events.Event], None] | None,
+    ended: Callable[[events.Ended], None],
     stopping: Stopping,
     operator: tuple[str, int] | None,
     tls: Tls | None,
@@ -181,16 +182,14 @@ def take_part(
     event_loop.run(stopping.around(work, cancel=resumable))
 
 
-def tell_outcome(outcome: Ended, *, as_json: bool) -> None:
+def tell_outcome(outcome: events.Ended, *, as_json: bool) -> None:
     """Prints how the round ended for a peer, as JSON or as a sentence."""
     fields = {"peer": outcome.peer, "outcome": outcome.outcome.value, "reason": outcome.reason}
     sentence = str(outcome.outcome) + (f" ({outcome.reason})" if outcome.reason else "")
     print(json.dumps(fields) if as_json else sentence, flush=True)
 
 
-def _say(event: Event) -> None:
-    from p2p_labeldp import events
-
+def _say(event: events.Event) -> None:
     match event:
         case events.Joined():
             text = f"joined cluster {event.cluster}"
@@ -215,8 +214,6 @@ def _say(event: Event) -> None:
 
 def label_space_of(classes: str) -> LabelSpace:
     """Parses the option ``--classes``."""
-    from p2p_labeldp.data.labels import LabelSpace
-
     with renaming_field({"label space": "--classes"}):
         return LabelSpace(classes=tuple(name.strip() for name in classes.split(",")))
 
@@ -226,9 +223,6 @@ def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Exampl
 
     ``label_id`` names the example. The path is not used as its name, because one file can have several paths.
     """
-    from p2p_labeldp.data.labels import Example
-    from p2p_labeldp.deployment.shard import read_content
-
     content = read_content(file, field="EXAMPLE")
     if content.label not in label_space.classes:
         raise ConfigurationError(

@@ -12,12 +12,13 @@ from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
+from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.deployment.shard import Member, Shard, read
 from p2p_labeldp.errors import ConfigurationError, refusing_path
+from p2p_labeldp.events import Ended, Outcome
 from p2p_labeldp.network.options import SECRET_BYTES, address_of, bind_of, policy_of
 
 if TYPE_CHECKING:
-    from p2p_labeldp.deployment.shard import Member, Shard
-    from p2p_labeldp.events import Ended
     from p2p_labeldp.network.peer_setup import PeerSetup
     from p2p_labeldp.protocol.peer.policy import Policy
 
@@ -52,9 +53,7 @@ def command(
 
     from p2p_labeldp.cli.output.peer_guarantee import Announcer
     from p2p_labeldp.cli.peer import take_part, tell_outcome
-    from p2p_labeldp.deployment.shard import read
     from p2p_labeldp.engines.processes.parent_death import raise_descriptor_limit
-    from p2p_labeldp.events import Outcome
     from p2p_labeldp.network.stop_signals import Stopping
 
     shard = read(file)
@@ -89,7 +88,6 @@ def _party(
     shard: Shard, member: Member, state: Path, *, policy: Policy, bind: str | None
 ) -> AbstractContextManager[PeerSetup]:
     from p2p_labeldp.crypto.keys import Keys
-    from p2p_labeldp.data.labels import Example, LabelSpace
     from p2p_labeldp.network import deployed_peers
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret

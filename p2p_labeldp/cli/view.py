@@ -8,6 +8,8 @@ from typing import Annotated
 
 import typer
 
+from p2p_labeldp.reports import adversary_view
+
 HELP = """\
 RUN is a directory that `run --out` wrote. The adversary is the learner, colluding members (`mates:` with their numbers,
 or with their ids in a deployment), an observer of the network, or several of them together. The output is JSON lines,
@@ -29,8 +31,6 @@ def command(
         typer.Option("--as", metavar="learner|mates:3,17|learner+mates:3,17|observer", help="The adversary."),
     ],
 ) -> None:
-    from p2p_labeldp.reports import adversary_view
-
     who = adversary_view.parse_adversary(party)
     events, features = adversary_view.read_run(run)
     for line in adversary_view.view(events, who, features=features):

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.config import Config, from_mapping, load
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 if TYPE_CHECKING:
-    from p2p_labeldp.config import Config
     from p2p_labeldp.data.user_tables import Choices
 
 DEFAULT = "breast-cancer"
@@ -137,8 +137,6 @@ class TableOptions:
 
     def subject(self, configuration: str | None, *, seed: int | None, overrides: list[str] | None) -> Subject:
         """Checks the options and returns the configuration that they select. Reads no data."""
-        from p2p_labeldp import config
-
         csv, data = self.csv, {"label": self.label, **self._given()}
         if csv is None and configuration is not None and configuration.lower().endswith(TABLES):
             csv, configuration = configuration, None
@@ -151,7 +149,7 @@ class TableOptions:
             refuse_given(data, "given without --csv; add --csv FILE")
             title = configuration or DEFAULT
             with renaming_field(options):
-                chosen = config.load(title, changes)
+                chosen = load(title, changes)
             seed = 0 if seed is None and chosen.data.csv is None else seed
             return Subject(
                 title=title, config=chosen, own=False, fixed=True, seed=seed, options=options, changes=changes
@@ -163,7 +161,7 @@ class TableOptions:
                 f"missing; name the column whose values are to be protected{_columns_of(csv)}", field="--label"
             )
         with renaming_field(options):
-            chosen = config.from_mapping({"data": {"csv": csv, **data}, "clusters": {"count": 1}}, changes)
+            chosen = from_mapping({"data": {"csv": csv, **data}, "clusters": {"count": 1}}, changes)
         fixed = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
         return Subject(title=csv, config=chosen, own=True, fixed=fixed, seed=seed, options=options, changes=changes)
 

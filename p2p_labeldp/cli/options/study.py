@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Collection
 from typing import TYPE_CHECKING, Annotated, TypeAlias
 
 import typer
@@ -13,7 +14,6 @@ from p2p_labeldp.network.options import keys_of
 
 if TYPE_CHECKING:
     import ssl
-    from collections.abc import Collection
 
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.sites.endings import Ending
