@@ -59,10 +59,10 @@ def opened(directory: Path) -> Iterator[SavedRows]:
     """
     with refusing_path(directory, "written to", field="--out"):
         directory.mkdir(parents=True, exist_ok=True)
-        file = (directory / NAME).open("a+b", buffering=0)
-    with file:
+        descriptor = os.open(directory / NAME, os.O_RDWR | os.O_CREAT | os.O_APPEND | durable_files.BINARY, 0o666)
+    try:
         try:
-            durable_files.lock(file.fileno())
+            durable_files.lock(descriptor)
         except BlockingIOError as exc:
             raise ConfigurationError(
                 f"{str(directory)!r} is in use by another measurement; wait, or choose another directory", field="--out"
@@ -70,5 +70,7 @@ def opened(directory: Path) -> Iterator[SavedRows]:
         content = (directory / NAME).read_bytes()
         whole = content.rfind(b"\n") + 1
         rows = [from_line(line) for line in content[:whole].splitlines()]
-        file.truncate(whole)
-        yield SavedRows(file.fileno(), rows)
+        os.ftruncate(descriptor, whole)
+        yield SavedRows(descriptor, rows)
+    finally:
+        os.close(descriptor)
