@@ -16,7 +16,7 @@ from pathlib import Path
 
 from p2p_labeldp.data.datasets.catalogue import DataFile, ImageSet
 from p2p_labeldp.data.datasets.local_files import FileState, look, read
-from p2p_labeldp.errors import ConfigurationError, TransportError
+from p2p_labeldp.errors import ConfigurationError, TransportError, refusing_path
 
 TIMEOUT_SECONDS = 30
 """Seconds without data after which the next source is tried."""
@@ -56,15 +56,13 @@ def fetch(
         return []
     home, written = directory / wanted.name, []
     downloads = {wanted.archive: missing} if wanted.archive else {f"{file.name}.gz": [file] for file in missing}
-    try:
+    with refusing_path(home, "written to", field="--data-dir"):
         home.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(prefix=".fetch-", dir=home) as scratch:
             for name, files in downloads.items():
                 for path in _verified(wanted, files, sources or wanted.sources, Path(scratch, name), say):
                     (home / wanted.folder).mkdir(exist_ok=True)
                     written.append(path.replace(home / wanted.folder / path.name))
-    except OSError as exc:
-        raise ConfigurationError(f"{str(home)!r} can't be written to: {exc.strerror}", field="--data-dir") from exc
     return written
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import IO
 
 from p2p_labeldp.data.user_tables.findings import FIELD, table_error
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 MAX_BYTES = 1 << 30
 """Maximum size of a file, before and after unpacking. The whole file is read into memory."""
@@ -76,14 +76,10 @@ def content(path: str | Path, *, member: str | None = None) -> Content:
         ConfigurationError: The file cannot be read, is too large, or is not a table.
     """
     file = Path(path)
-    try:
+    with refusing_path(path, "read", field=FIELD):
         if file.stat().st_size > MAX_BYTES:
             raise _refused(path, "larger than 1 GiB; remove rows or columns from the file")
         data = file.read_bytes()
-    except OSError as exc:
-        raise table_error(f"{str(path)!r} can't be read: {exc.strerror}") from exc
-    except ValueError as exc:  # a null character in the path
-        raise table_error(f"{str(path)!r} given; {exc}") from exc
     return _unpacked(data, file.name, member)
 
 

@@ -6,6 +6,7 @@ from dataclasses import astuple
 
 import msgspec
 import pytest
+from contracts.workbooks import hiding
 
 from p2p_labeldp.cli import main
 from p2p_labeldp.data import user_tables
@@ -32,6 +33,9 @@ COLUMNS = {
     "missing code": lambda i: {7: "999", 90: "999.0"}.get(i, 20 + i % 40),
     "words": lambda i: {9: "refused", 60: "broken"}.get(i, i % 30),
     "half text": lambda i: f"{i},25" if i < 55 else f"remark {i}",
+    "fraction": lambda i: "0.31" if i == 8 else f"{20 + i % 40}%",
+    "two units": lambda i: f"{40 + i % 50} {'lb' if i == 8 else 'kg'}",
+    "tied spellings": of("north", "North", "south", "South"),
     "zeros": lambda i: "-0" if i < 50 else 0 if i < 110 else 1,
 }
 
@@ -56,7 +60,11 @@ def saved(path, lines):
 
 @pytest.mark.parametrize(
     "columns",
-    [*([name] for name in COLUMNS), ["thousands", "commas"], sorted(COLUMNS.keys() - {"thousands"})],
+    [
+        *([name] for name in COLUMNS),
+        *(["thousands", other] for other in ("commas", "half text")),
+        sorted(COLUMNS.keys() - {"thousands"}),
+    ],
     ids="+".join,
 )
 def test_any_order_of_the_rows_is_saved_alike(tmp_path, columns):
@@ -72,6 +80,19 @@ def test_any_order_of_the_rows_is_saved_alike(tmp_path, columns):
 def test_the_place_of_a_line_between_the_classes_is_not_saved(tmp_path, line):
     lines = lines_of(["units"])
     assert saved(tmp_path / "t.csv", [*lines[:48], line, *lines[48:]]) == saved(tmp_path / "t.csv", [*lines, line])
+
+
+def test_the_number_and_the_place_of_hidden_rows_are_not_saved(tmp_path):
+    """A filter on the label column hides the rows of one class."""
+    table = [line.split(";") for line in lines_of([])]
+
+    def notes(hidden):
+        first = user_tables.look(hiding(tmp_path / "t.xlsx", table, rows=hidden), label="state")
+        looks = first, first.again(Choices(leave_out=("hidden rows",)))
+        return [saved_notes(one for one in look.findings if one.kind == "hidden") for look in looks]
+
+    assert all(notes([1, 2]))
+    assert notes([1, 2]) == notes([60, 61, 62])
 
 
 def test_the_evidence_for_a_decimal_sign_is_the_same_in_any_order():
