@@ -36,11 +36,26 @@ def pytest_asyncio_loop_factories(config, item):
     return {"one peer": asyncio.new_event_loop}
 
 
-@pytest.hookimpl(optionalhook=True)
-def pytest_xdist_make_scheduler(config, log):
-    from scheduling import WaitingOrComputing
+FIRST = (
+    "test_documents.py",
+    "end_to_end/test_by_hand.py",
+    "end_to_end/test_kills.py",
+    "reports/dashboard/test_watched.py",
+    "engines/processes/test_launcher.py",
+    "sites/test_twenty.py",
+    "end_to_end/test_known_problems.py",
+    "end_to_end/test_hosts.py",
+    "engines/processes/test_timekeeper.py",
+    "cli/test_shard.py",
+    "systems/test_stand_ins.py",
+)
+"""Files that compute for a minute, or wait for real deadlines. If one started last, a core would be idle at the end."""
 
-    return WaitingOrComputing(config, log) if config.getvalue("dist") == "loadfile" else None
+
+def pytest_collection_modifyitems(items):
+    """Moves ``FIRST`` to the front. The workers of ``make test`` take whole files in this order."""
+    places = {f"tests/{name}": place for place, name in enumerate(FIRST)}
+    items.sort(key=lambda item: places.get(item.nodeid.partition("::")[0], len(FIRST)))
 
 
 @pytest.fixture(autouse=True, scope="module")

@@ -5,11 +5,12 @@ A block of code is fenced, or indented by four spaces. An HTML comment above it 
     not run: REASON
     fails: REASON             the command must fail with exit status 2 and one line
     terminals: REASON         the commands run at the same time
-    printed: REASON           the lines must be in the output of the command before, with nearly the same numbers
+    printed: REASON           the lines must be in the output of the command before
     printed: by `COMMAND`     the same for the output of this command
     kept: REASON              the Python code is saved, not run
 
-In a printed line, ``…`` stands for the columns that are left out.
+In a printed line, ``…`` stands for the columns that are left out. Numbers must be equal to their last digit, apart from
+``ESTIMATES``.
 
 Python code whose first line ends with a comment like ``# mine.py`` is also saved under that name for later commands.
 """
@@ -231,13 +232,14 @@ def test_the_page_of_configuration_keys_has_every_key():
 @pytest.mark.processes
 @pytest.mark.parametrize("name", MINIMUM_BLOCKS)
 def test_commands_run(name, shell, tmp_path):
-    ran, printed = 0, ""
+    ran, printed, outdated = 0, "", []
     for block in blocks_of(name):
         code = "\n".join(block.lines)
         if block.comment.startswith("printed"):
             if command := re.search(r"by `(.+)`", block.comment):
                 printed = shell(["bash", "-euc", command[1]], tmp_path).stdout
-            assert all(any(alike(line, other) for other in printed.splitlines()) for line in block.lines), printed
+            if not all(any(alike(line, one, block.lines[0]) for one in printed.splitlines()) for line in block.lines):
+                outdated.append(f"The page shows\n{code}\nbut the command printed\n{printed}")
         if block.kind == "text" or block.comment.startswith("not run"):
             continue
         if block.comment.startswith("terminals"):
@@ -261,32 +263,44 @@ def test_commands_run(name, shell, tmp_path):
                 assert done.stdout
                 printed = done.stdout
         ran += 1
+    assert not outdated, "\n".join(outdated)
     assert ran >= MINIMUM_BLOCKS[name]
 
 
-TOLERANCE = 0.25
-"""Relative. Numbers of a seeded run differ a little between versions of a library. A zero must stay a zero."""
+ESTIMATES = re.compile(r"accuracy|non-private|measured|99 % interval|at least|guesses are right")
+"""Lines and columns whose numbers come from a training or a sample. Versions of a library change them a little."""
+TOLERANCE = 0.03
 
 
-def alike(shown, printed):
-    """Returns whether two lines have the same words and nearly the same numbers."""
-    ours, theirs = shown.split(), printed.split()
-    if "…" in ours and len(theirs) >= len(ours):
-        at = ours.index("…")
+def alike(shown, printed, header=""):
+    """Returns whether two lines have the same words and numbers. ``header`` is the first line of the shown block."""
+    ours, theirs = list(re.finditer(r"\S+", shown)), printed.split()
+    if "…" in shown.split() and len(theirs) >= len(ours):
+        at = shown.split().index("…")
         theirs[at : at + 1 + len(theirs) - len(ours)] = ["…"]
-    return len(ours) == len(theirs) and all(map(_word_alike, ours, theirs))
+    columns = [title.span() for title in ESTIMATES.finditer(header)] if "  " in header else []
+
+    def same(word, other):
+        estimate = ESTIMATES.search(shown) or any(start < word.end() and word.start() < end for start, end in columns)
+        if estimate and all(re.fullmatch(r"\(?\d+\.\d+", one) for one in (word[0], other)):
+            return float(other.lstrip("(")) == pytest.approx(float(word[0].lstrip("(")), abs=TOLERANCE)
+        return word[0] == other
+
+    return len(ours) == len(theirs) and all(map(same, ours, theirs))
 
 
-def _word_alike(shown, printed):
-    if not (re.fullmatch(r"[\d.]+", shown) and re.fullmatch(r"[\d.]+", printed)):
-        return shown == printed
-    return abs(float(printed) - float(shown)) <= TOLERANCE * float(shown)
-
-
-def test_lines_with_other_words_or_numbers_differ():
-    assert alike("0 of 123 said two", "0 of 118 said two")
+def test_only_estimates_may_differ():
+    header = "size  exact  measured"
+    shown = "   8  0.872     0.866"
+    assert alike(shown, "8 0.872 0.871", header)
+    assert not alike(shown, "8 0.873 0.866", header)
+    assert not alike(shown, "8 0.872 0.950", header)
+    assert alike("accuracy 0.974", "accuracy 0.965")
+    assert not alike("learner alone 1.000", "learner alone 1.001")
     assert not alike("0 of 123 said two", "1 of 123 said two")
-    assert not alike("0 of 123 said two", "0 of 60 said two")
+
+
+def test_lines_with_other_words_differ():
     assert alike("8 … 0.9", "8 inf pass 0.9")
     assert not alike("8 … 0.9", "8 inf 0.9 0.5")
     assert not alike("8 … 0.9", "8 0.9")

@@ -39,7 +39,8 @@ LEARNER_AT_ITS_SECOND_REPORT = "7:2:AcceptedFrom"
 
 @pytest.mark.parametrize("forget", [False, True])
 def test_a_learner_that_does_not_store_accepted_reports_is_detected(forget):
-    summary = soak("--kill", LEARNER_AT_ITS_SECOND_REPORT, *(("--forget", "AcceptedFrom") if forget else ()))
+    unhurried = ("--early-endings", "--pace", "4")  # the phases wait for slow processes, and cost quick ones no time
+    summary = soak(*unhurried, "--kill", LEARNER_AT_ITS_SECOND_REPORT, *("--forget", "AcceptedFrom") * forget)
     assert summary["kills"] == 1
     assert any("is lost" in line for line in summary["found"]) == forget
     assert forget or summary["found"] == []
