@@ -34,10 +34,13 @@ _VERSIONED = ("numpy", "scipy", "scikit-learn", "networkx", "msgspec", "cryptogr
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Run:
-    """A finished experiment: its result, noisy reports and configuration, and all else that is saved or shown.
+    """A finished experiment.
 
     Args:
+        result: The summary.
         facts: All events; they can be read more than once.
+        noisy: The reports.
+        config: The configuration.
         basis: Rosters, keys and other data that are needed to write ``guarantee.json``.
         model: Fitted to ``noisy``; None if there are no reports.
         yardsticks: Computes the non-private and the majority-class accuracy; None without true labels or held-out rows.
@@ -70,9 +73,18 @@ def run(
     clustered: Clustered | None = None,
     kind: Kind | None = None,
 ) -> Run:
-    """Prepares an experiment, runs its round, trains a model and measures it. ``prepare`` describes the arguments.
+    """Prepares an experiment, runs its round, trains a model and measures it.
 
-    The same seed gives the same transcript, reports and accuracy on every engine. None gives another round each time.
+    Args:
+        config: What to run.
+        engine: ``processes``, ``virtual`` or ``population``.
+        seed: The same seed gives the same transcript, reports and accuracy on every engine. None gives another round
+            each time.
+        progress: Receives the progress.
+        table: A user's table, in place of the configured data.
+        data_directory: As in ``prepare``.
+        clustered: As in ``prepare``.
+        kind: As in ``prepare``.
 
     Raises:
         ConfigurationError: The configuration is invalid; nothing was started.
