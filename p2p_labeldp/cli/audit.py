@@ -71,13 +71,13 @@ def command(
         bool, typer.Option("--exit-status", help="Exit with status 1 if the verdict is fail.")
     ] = False,
 ) -> None:
-    measuring.check_peers(peers, engine)
     clock, conditions = _settings(overrides or [])
 
     from p2p_labeldp.api.arguments import check_audited_rounds
     from p2p_labeldp.engines.processes import check_system
 
     with refusing():
+        table.check_peers(engine, peers)
         if table.named(engine).has_processes:
             check_system()
         check_audited_rounds(cluster_size, 2 if trials is None else trials)

@@ -14,6 +14,7 @@ from p2p_labeldp import config
 from p2p_labeldp.cli.options import data_source, measuring
 from p2p_labeldp.cli.options.measuring import SECONDS_BETWEEN_LINES as SECONDS_BETWEEN_LINES
 from p2p_labeldp.cli.output import answers, next_commands
+from p2p_labeldp.engines import table
 from p2p_labeldp.engines.failed_rounds import missed_deadlines, none_reported
 from p2p_labeldp.errors import renaming_field
 from p2p_labeldp.events import Averaged, Event
@@ -82,7 +83,7 @@ def command(
     else:
         typer.echo(
             f"{planned.population} peers, {planned.rounds} rounds of about {planned.expected_cohort:.3g} each, on the"
-            f" {engine} engine" + f", with the {chosen.network.clock} clock" * (engine == "processes"),
+            f" {engine} engine" + f", with the {chosen.network.clock} clock" * table.named(engine).has_processes,
             err=True,
         )
         with watching(sys.stderr, rounds=planned.rounds) as on_event:

@@ -13,6 +13,7 @@ from p2p_labeldp import config
 from p2p_labeldp.cli.options import measuring
 from p2p_labeldp.cli.options.data_source import Mechanism, Overrides
 from p2p_labeldp.cli.output import answers
+from p2p_labeldp.engines import table
 from p2p_labeldp.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -88,8 +89,8 @@ def command(
     from p2p_labeldp.engines.peer_source import PEERS
     from p2p_labeldp.reports import measurements
 
-    measuring.check_peers(peers, engine)
     with answers.refusing("steps"):
+        table.check_peers(engine, peers)
         settings = MeasureSettings(
             config=chosen,
             trials=trials,

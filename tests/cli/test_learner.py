@@ -1,4 +1,4 @@
-"""``learner`` without labels, and with ``--exit-status``. Whole rounds are in ``tests/api/test_parties.py``."""
+"""``learner`` without labels, and with ``--exit-status``. Whole rounds are in ``tests/api/test_take_part.py``."""
 
 import errno
 import json

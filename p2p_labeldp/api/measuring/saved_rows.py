@@ -40,7 +40,13 @@ class SavedRows:
 
     def answers(self, question: MeasureSettings) -> dict[int, Row]:
         """Returns the rows that were measured with these settings, by cluster size."""
-        wanted = *question.measured, config_hash(question.config), question.seed, question.confidence, __version__
+        wanted = (
+            *question.measured,
+            config_hash(question.config),
+            question.seed,
+            question.confidence,
+            __version__,
+        )
         return {
             row.cluster_size: row
             for row in self._rows

@@ -8,8 +8,6 @@ from typing import IO, Annotated
 
 import typer
 
-from p2p_labeldp.errors import ConfigurationError
-
 Engine = Annotated[
     str, typer.Option(metavar="population|virtual|processes", help="How to run the rounds: as arrays, or with peers.")
 ]
@@ -19,12 +17,6 @@ Steps = Annotated[
     int, typer.Option(metavar="N", help="Length of umbrella sampling: 4 times as many halve the interval; 0: off.")
 ]
 SECONDS_BETWEEN_LINES = 5.0
-
-
-def check_peers(peers: int | None, engine: str) -> None:
-    """Refuses ``--peers`` for the engine that has none."""
-    if peers is not None and engine == "population":
-        raise ConfigurationError(f"{peers} given; it needs --engine processes or virtual", field="--peers")
 
 
 def round_lines(quiet: bool) -> Callable[[int, int], None]:
