@@ -33,7 +33,7 @@ from enum import Enum, auto
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import LocalProtocolError, ProtocolError, RemoteProtocolError, cause
-from p2p_labeldp.events import SHORT_ID, Averaged, Event, Name, Opened, Rejected
+from p2p_labeldp.events import SHORT_ID, Averaged, Event, Name, Opened
 from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import (
     AnyMessage,
@@ -227,12 +227,12 @@ class Aggregator(StateMachine):
         if sender in self._digests:
             if self._digests[sender] == digest:
                 return Done()
-            self._reject(f"{sender.hex()[:SHORT_ID]} answered round {self.number} twice", now)
+            self.reject(f"{sender.hex()[:SHORT_ID]} answered round {self.number} twice", now)
             return Refusal("answered_before")
         try:
             answer = self._content(message, sender)
         except ProtocolError as exc:
-            self._reject(f"{sender.hex()[:SHORT_ID]}: {cause(exc)}", now)
+            self.reject(f"{sender.hex()[:SHORT_ID]}: {cause(exc)}", now)
             return Refusal("bad_box")
         self._digests[sender] = digest
         self._answers[sender] = answer
@@ -300,9 +300,6 @@ class Aggregator(StateMachine):
             self._serve(now)
         else:
             self._go("round over")
-
-    def _reject(self, about: str, now: float) -> None:
-        self.observe(Rejected(peer=self.name, at=now, about=about))
 
     # -- the end ---------------------------------------------------------------------------------------------------
 

@@ -34,7 +34,7 @@ from typing import Protocol
 
 from p2p_labeldp.crypto.keys import KeyRing
 from p2p_labeldp.errors import ConfigurationError, LocalProtocolError, ProtocolError, cause
-from p2p_labeldp.events import Ended, Name, Outcome, Reason, Rejected
+from p2p_labeldp.events import Ended, Name, Outcome, Reason
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.machine import StateMachine, after
 from p2p_labeldp.protocol.messages import AnyMessage, Contribute, Done, GetRound, Message, Refusal, RoundReply
@@ -135,7 +135,7 @@ class Contributor(StateMachine):
         self._heard_at = now
         about = self._policy.against(self.opened, study=self._study)
         if about is not None:
-            self.observe(Rejected(peer=self.name, at=now, about=about))
+            self.reject(about, now)
             self._end(Outcome.REFUSED, Reason.POLICY, now)
             return
         self.set_alarm("poll", now)
@@ -179,7 +179,7 @@ class Contributor(StateMachine):
         try:
             current = open_round(reply.opening, of=self.opened, keys=self._keys)
         except ProtocolError as exc:
-            self._reject(cause(exc), now)
+            self.reject(cause(exc), now)
             self._poll_later(now)
             return
         self._heard_at = now
@@ -189,9 +189,6 @@ class Contributor(StateMachine):
             self._end(Outcome.REPORTED if answered else Outcome.LATE, None, now, event="trained")
         else:
             self._answer(current, now)
-
-    def _reject(self, about: str, now: float) -> None:
-        self.observe(Rejected(peer=self.name, at=now, about=about))
 
     # -- answering -------------------------------------------------------------------------------------------------
 
@@ -210,7 +207,7 @@ class Contributor(StateMachine):
         if isinstance(reply, Done):
             self._heard_at = now
         elif isinstance(reply, Refusal):
-            self._reject(f"contribution refused: {reply.reason}", now)
+            self.reject(f"contribution refused: {reply.reason}", now)
         self._poll_later(now)
 
     def _contribution(self, current: OpenedRound, now: float) -> bytes | None:
@@ -220,7 +217,7 @@ class Contributor(StateMachine):
         if earlier is not None and earlier.round_id == current.round_id:
             return earlier.box or None
         if current.number <= self.ledger.last(run_id):
-            self._reject(f"a second model for round {current.number}, or a round that was over", now)
+            self.reject(f"a second model for round {current.number}, or a round that was over", now)
             return None
         epsilon = self.opened.mechanism.epsilon
         word = self._randomness.sampling_word(round_id=current.round_id, number=current.number)
@@ -253,6 +250,6 @@ class Contributor(StateMachine):
         try:
             return mechanism.privatise(self._compute(current.parameters), rng)
         except ConfigurationError as exc:
-            self._reject(f"update refused: {exc}", now)
+            self.reject(f"update refused: {exc}", now)
         rng = self._randomness.update_generator(round_id=current.round_id, number=current.number)
         return mechanism.privatise(0.0 * current.parameters, rng)
