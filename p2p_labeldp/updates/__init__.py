@@ -4,6 +4,7 @@
 - ``mechanisms``: privatise a peer's update; average the reports of a round
 - ``models``: models that are trained, and a peer's update
 - ``accounting``, ``guarantees``: upper bounds, and the three guarantees of a run
+- ``masking``: noise and guarantees of updates under masks
 - ``reconstruction_attack``: adversaries that reconstruct updates
 - ``protocol``: messages and state machines of learner and peers
 - ``engines``: three ways to run the rounds

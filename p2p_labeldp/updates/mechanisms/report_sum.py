@@ -69,11 +69,7 @@ class ReportSum:
             self._variances()
 
     def of(self, updates: Iterable[Floats], rng: np.random.Generator) -> Summed:
-        """Returns the simulated sum of the reports for ``updates``, each of shape (d,), added in their order.
-
-        Raises:
-            ConfigurationError: An update has the wrong shape or type.
-        """
+        """Returns the simulated sum of the reports for ``updates``, each of shape (d,), added in their order."""
         total = np.zeros(self.mechanism.dimension)
         reports = refused = 0
         variance = 0.0

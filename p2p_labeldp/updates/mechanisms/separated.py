@@ -121,11 +121,7 @@ class Separated:
         }
 
     def privatise(self, update: Update, rng: np.random.Generator) -> Vector:
-        """Privatises one update, shape (d,), float64.
-
-        Raises:
-            ConfigurationError: The shape or type is wrong, or an entry is NaN or infinite.
-        """
+        """Privatises one update of shape (d,), which ``norms`` checks. Returns float64."""
         measured = self.direction.measure(update)
         magnitude = self.magnitude.privatise(min(measured.radius, self.magnitude.max_radius), rng)
         return self.direction.release(measured, magnitude, rng)
