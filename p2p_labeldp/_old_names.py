@@ -350,6 +350,7 @@ DEFINITIONS = {
     "network.learner": {"MANY": "engines.processes.learner", "main": "engines.processes.learner"},
     "network.peer_setup": {"Party": ":PeerSetup", "of_study": "engines.interface"},
     "network.peers": {"Watcher": ":HostWatcher"},
+    "network.store": dict.fromkeys(("STATE_SUFFIX", "USED_SUFFIX", "open_beside"), "network.key_state"),
     "protocol.address": {"Traffic": "network.http.client:TrafficCount", "Where": ":Address"},
     "protocol.gossip.dissemination": {
         **dict.fromkeys(("ALARM", "BUSY_TIMES", "FIRST_TICK_PERIODS", "JITTER"), "protocol.gossip.pace"),

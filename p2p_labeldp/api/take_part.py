@@ -29,7 +29,7 @@ from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
 from p2p_labeldp.experiment import deployed_learner, public_round
 from p2p_labeldp.experiment.preparation import PreparedRun
-from p2p_labeldp.network import deployed_peers, options, store
+from p2p_labeldp.network import deployed_peers, key_state, options
 from p2p_labeldp.network.learner import LearnerSetup
 from p2p_labeldp.network.stop_signals import first_of
 from p2p_labeldp.protocol.address import Address, parse_place
@@ -270,7 +270,7 @@ async def open_round(
             prepared = await asyncio.to_thread(prepare)
             directory = None if out is None else files.enter_context(run_directory.claimed(out))
             keys = Keys((secure() if key is None else Secret(_secret(Path(key)))).identity())
-            kept = None if key is None else store.open_beside(Path(key), peer_id=keys.peer_id.hex())
+            kept = None if key is None else key_state.open_beside(Path(key), peer_id=keys.peer_id.hex())
             setup = LearnerSetup(
                 keys=keys,
                 host=host,

@@ -52,9 +52,9 @@ class Round:
     def facts(self) -> Iterator[Event]:
         """Returns a label request, its answer, an accepted report and an outcome for each peer, all at time 0."""
         columns = zip(self.mates.tolist(), self.clusters.tolist(), self.reports.tolist(), strict=True)
-        for peer, (mate, cluster, label) in enumerate(columns):
-            yield Asked(peer=peer, mate=mate)
-            yield Answered(peer=mate, asker=peer)
+        for peer, (member, cluster, label) in enumerate(columns):
+            yield Asked(peer=peer, mate=member)
+            yield Answered(peer=member, asker=peer)
             yield Accepted(peer=peer, cluster=cluster, label=label)
             yield Ended(peer=peer, outcome=Outcome.REPORTED)
 
@@ -201,10 +201,12 @@ def flip_and_select(
         flips, choices = words(part)
         flipped[..., part] = randomized_response.flip_all(labels[..., part], flips, threshold, num_classes)
         chosen[part] = resampling.mate_indices(choices, size) if exchange == "resample" else choices
-    mates = chosen.view(np.int64) if exchange == "resample" else chosen.reshape(-1, size).argsort(kind="stable").ravel()
+    members = (
+        chosen.view(np.int64) if exchange == "resample" else chosen.reshape(-1, size).argsort(kind="stable").ravel()
+    )
     if peers > size:
-        mates += _first_members(peers, size)
-    return flipped, mates, flipped.take(mates, axis=-1)
+        members += _first_members(peers, size)
+    return flipped, members, flipped.take(members, axis=-1)
 
 
 @lru_cache(maxsize=1)

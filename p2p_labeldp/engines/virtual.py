@@ -164,15 +164,15 @@ def play(study: LocalRound, *, latency: tuple[float, float] = DEFAULT_LATENCY) -
 class _Round:
     """Starts the parties of a round, and stops the peers that leave."""
 
-    def __init__(self, study: LocalRound, latency: tuple[float, float]) -> None:
-        self._local, self._cast = study, cast(study)
-        conditions, rng = study.conditions, self._generator(_LEAVING)
+    def __init__(self, local: LocalRound, latency: tuple[float, float]) -> None:
+        self._local, self._cast = local, cast(local)
+        conditions, rng = local.conditions, self._generator(_LEAVING)
         faults: list[AnyFault] = [Loss(probability=conditions.message_loss)] if conditions.message_loss else []
         if conditions.delay:
             faults.append(Latency(law="exponential", seconds=conditions.delay))
         self._network = VirtualNetwork(rng=self._generator(_MESSAGES), latency=latency, faults=faults)
-        self._leaving = {peer for peer in range(len(study)) if rng.random() < conditions.leaving}
-        self._without_manifest = set(range(len(study)))
+        self._leaving = {peer for peer in range(len(local)) if rng.random() < conditions.leaving}
+        self._without_manifest = set(range(len(local)))
         self._spent: set[int] = set()
 
     def _generator(self, purpose: int) -> random.Random:

@@ -4,7 +4,7 @@ host.py                  connects one state machine to the network, the clock an
 peers.py, learner.py     run the peers of a process, or a learner
 deployed_peers.py        sets up peers with keys and state files; options.py reads their options
 http/                    sends messages as signed HTTP requests
-store.py                 state files
+store.py                 state files; key_state.py opens the one of a key
 tls.py, monitoring.py    optional TLS, health checks and metrics
 """
 

@@ -13,7 +13,7 @@ from p2p_labeldp.accounting import planning
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
-from p2p_labeldp.network import options, store
+from p2p_labeldp.network import key_state, options
 from p2p_labeldp.network.monitoring import operating
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
@@ -54,7 +54,7 @@ def opened(
     if enrolment is not None:
         signed, signer = options.read_enrolment(enrolment, expected_peer=keys.peer_id)
         policy = replace(policy, enrolment_key=policy.enrolment_key or signer)
-    kept = store.open_beside(
+    kept = key_state.open_beside(
         key,
         peer_id=keys.peer_id.hex(),
         state=None if state is None else Path(state),

@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from p2p_labeldp.errors import ConfigurationError, ProtocolError, renaming_field
+from p2p_labeldp.errors import ConfigurationError, ProtocolError, refusing_path, renaming_field
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.tls import Tls
@@ -46,11 +46,8 @@ def read_enrolment(file: str, *, expected_peer: bytes) -> tuple[bytes, bytes]:
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.protocol import admission
 
-    try:
-        with Path(file).open("rb") as opened:
-            enrolment = opened.read(admission.MAX_ENROLMENT_BYTES + 1)
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="--enrolment") from exc
+    with refusing_path(file, "read", field="--enrolment"), Path(file).open("rb") as opened:
+        enrolment = opened.read(admission.MAX_ENROLMENT_BYTES + 1)
     try:
         signer, enrolled = admission.signer_of(enrolment, Keys(bytes(32)))  # any key can verify
     except ProtocolError as exc:

@@ -12,7 +12,7 @@ import ssl
 from dataclasses import dataclass
 from pathlib import Path
 
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, refusing_path
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,10 +40,8 @@ def load(*, certificate: str, key: str, authority: str) -> Tls:
         ConfigurationError: A file can't be read or does not contain the expected PEM data.
     """
     for file, field in ((certificate, "--tls-certificate"), (key, "--tls-key"), (authority, "--tls-authority")):
-        try:
+        with refusing_path(file, "read", field=field):
             Path(file).open("rb").close()
-        except OSError as exc:
-            raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field=field) from exc
     server, client = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     for context in (server, client):
         context.minimum_version = ssl.TLSVersion.TLSv1_3  # no older clients or servers have to be supported

@@ -35,7 +35,7 @@ from p2p_labeldp.cli.keygen import keys_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.events import Ended, Event
-from p2p_labeldp.network import http, learner, store
+from p2p_labeldp.network import http, key_state, learner, store
 from p2p_labeldp.network.stop_signals import Stopping
 from p2p_labeldp.protocol import stored_events, timetable, wire
 from p2p_labeldp.protocol.manifest import Deadlines
@@ -248,7 +248,7 @@ class Round:
             quorum=PEERS if self._early else 0,
         ).slowed(self._pace)
         key = self._directory / f"{LEARNER}.key"
-        disk = store.open_beside(key, peer_id=self._ids[LEARNER])
+        disk = key_state.open_beside(key, peer_id=self._ids[LEARNER])
         keys = Keys(Secret(keys_of(str(key))[0]).identity())
         with Stopping() as stopping:
             serving = learner.serve_until_told(

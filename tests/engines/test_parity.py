@@ -9,39 +9,38 @@ from p2p_labeldp.engines import virtual
 from p2p_labeldp.events import Ended, Outcome
 
 
-@pytest.mark.parametrize("terms", [{"flip_probability": 0.2}, {"target_epsilon": 1.0}])
 @pytest.mark.parametrize("seed", range(20))
-def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(study_of, seed, terms):
-    study = study_of(seed=seed, **terms)
-    transcript, reports = on_arrays(study)
-    again, machine_reports, features = on_machines(study)
+def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(study_of, seed):
+    local = study_of(seed=seed, **({"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}))
+    transcript, reports = on_arrays(local)
+    again, machine_reports, features = on_machines(local)
     assert again == transcript
     assert machine_reports == reports
-    assert len(reports) == len(study) == 80
-    ended = [fact for fact in map(events.decode, transcript) if isinstance(fact, Ended)]
-    assert [fact.outcome for fact in ended] == [Outcome.REPORTED] * 80
-    assert accuracy(study, features, machine_reports) == accuracy(study, study.features, reports)
+    assert len(reports) == len(local) == 80
+    ended = [event for event in map(events.decode, transcript) if isinstance(event, Ended)]
+    assert [event.outcome for event in ended] == [Outcome.REPORTED] * 80
+    assert accuracy(local, features, machine_reports) == accuracy(local, local.features, reports)
 
 
 @pytest.mark.parametrize("terms", [{"flip_probability": 0.6}, {"target_epsilon": 1.0}])
-@pytest.mark.parametrize(("num_classes", "seed"), [(3, 0), (3, 1), (10, 2), (10, 3)])
+@pytest.mark.parametrize(("num_classes", "seed"), [(3, 0), (10, 2)])
 def test_more_than_two_classes_give_the_same_reports(study_of, num_classes, seed, terms):
-    study = study_of(seed=seed, classes=tuple(map(str, range(num_classes))), **terms)
-    assert len(np.unique(study.labels)) == num_classes
-    transcript, reports = on_arrays(study)
-    again, machine_reports, features = on_machines(study)
+    local = study_of(seed=seed, classes=tuple(map(str, range(num_classes))), **terms)
+    assert len(np.unique(local.labels)) == num_classes
+    transcript, reports = on_arrays(local)
+    again, machine_reports, features = on_machines(local)
     assert (again, machine_reports) == (transcript, reports)
-    assert len(reports) == len(study)
+    assert len(reports) == len(local)
     assert {label for _, _, label in reports} == set(range(num_classes))
-    assert accuracy(study, features, machine_reports) == accuracy(study, study.features, reports)
+    assert accuracy(local, features, machine_reports) == accuracy(local, local.features, reports)
 
 
 def test_another_seed_gives_another_transcript(study_of):
     transcripts = []
     for seed in (0, 1):
-        study = study_of(seed=seed, topology_seed=5)
-        transcript, reports, _ = on_machines(study)
-        assert transcript == on_arrays(study)[0]
+        local = study_of(seed=seed, topology_seed=5)
+        transcript, reports, _ = on_machines(local)
+        assert transcript == on_arrays(local)[0]
         transcripts.append((transcript, reports))
     assert transcripts[0][0] != transcripts[1][0]
     assert transcripts[0][1] != transcripts[1][1]

@@ -5,13 +5,13 @@ import json
 import numpy as np
 import pytest
 
-from p2p_labeldp import events as facts
 from p2p_labeldp.auditing.audit import audit_of_rounds, none_one_or_all
 from p2p_labeldp.auditing.conformance import ConformanceVerdict
 from p2p_labeldp.cli import main
-from p2p_labeldp.engines import peer_source, virtual
+from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.peer_source import NetworkSource
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Asked
 
 
 def source(**more):
@@ -51,13 +51,13 @@ def test_rounds_of_state_machines_conform_and_missing_self_selection_is_detected
 
     play = virtual.play
 
-    def without_oneself(study):
-        played = play(study)
+    def without_oneself(local):
+        played = play(local)
         events = [
-            fact.__class__(peer=fact.peer, mate=fact.peer // 8 * 8 + (fact.peer + 1) % 8)
-            if isinstance(fact, facts.Asked) and fact.mate == fact.peer
-            else fact
-            for fact in played.facts
+            event.__class__(peer=event.peer, mate=event.peer // 8 * 8 + (event.peer + 1) % 8)
+            if isinstance(event, Asked) and event.mate == event.peer
+            else event
+            for event in played.facts
         ]
         object.__setattr__(played, "facts", events)
         return played
@@ -140,7 +140,6 @@ def test_processes_are_measured_one_round_at_a_time(capsys, tmp_path):
     assert main(command) == 2
     assert capsys.readouterr().err.startswith("p2p-labeldp: --jobs: --engine processes runs one round at a time")
     assert not (tmp_path / "new").exists()
-    assert peer_source.PEERS == 256
 
 
 @pytest.mark.processes

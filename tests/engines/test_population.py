@@ -54,7 +54,7 @@ def test_every_peer_makes_the_same_choices_as_alone(seed):
         index = resampling.mate_index(coins.mate_word(label_id="", round_id=b"", roster=b""), len(members[c]))
         assert played.mates[i] == members[c][index]
     assert played.flipped.tolist() == flipped
-    assert played.reports.tolist() == [flipped[mate] for mate in played.mates]
+    assert played.reports.tolist() == [flipped[member] for member in played.mates]
     assert (clusters[played.mates] == clusters).all()
 
 
@@ -69,15 +69,15 @@ def test_each_peer_has_a_request_an_answer_a_report_and_an_outcome():
     told = list(played.facts())
     expected = []
     for i in range(5):
-        mate = int(played.mates[i])
+        member = int(played.mates[i])
         expected += [
-            Asked(peer=i, mate=mate),
-            Answered(peer=mate, asker=i),
+            Asked(peer=i, mate=member),
+            Answered(peer=member, asker=i),
             Accepted(peer=i, cluster=int(played.clusters[i]), label=int(played.reports[i])),
             Ended(peer=i, outcome=Outcome.REPORTED),
         ]
     assert told == expected
-    assert [events.decode(events.encode(fact)) for fact in told] == told
+    assert [events.decode(events.encode(event)) for event in told] == told
     assert len(events.transcript(told)) == 20
 
 

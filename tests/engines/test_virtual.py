@@ -33,8 +33,8 @@ def hashes(monkeypatch):
     networks = []
 
     class Remembered(VirtualNetwork):
-        def __init__(self, **terms):
-            super().__init__(**terms)
+        def __init__(self, **parameters):
+            super().__init__(**parameters)
             networks.append(self)
 
     monkeypatch.setattr(virtual, "VirtualNetwork", Remembered)
@@ -80,13 +80,13 @@ def test_a_fresh_process_repeats_the_trace(study_of, hashes):
 
 
 def test_all_peers_of_a_round_report(study_of):
-    study = study_of(seed=3)
-    played = virtual.play(study)
-    outcomes = collections.Counter(fact.outcome for fact in played.facts if isinstance(fact, Ended))
+    local = study_of(seed=3)
+    played = virtual.play(local)
+    outcomes = collections.Counter(event.outcome for event in played.facts if isinstance(event, Ended))
     assert outcomes == {Outcome.REPORTED: 80}
     assert [roster.size for roster in played.collected.rosters] == [5, 12, 23, 40]
     assert [report.peer for report in played.collected.reports] == list(range(80))
-    assert [report.features for report in played.collected.reports] == [tuple(x) for x in study.features.tolist()]
+    assert [report.features for report in played.collected.reports] == [tuple(x) for x in local.features.tolist()]
     assert played.bytes is None
     assert played.messages > 80 * 8
     assert played.seconds == {"join": 16.0, "exchange": 8.0, "closing": 8.0, "report": 8.0}
@@ -94,9 +94,9 @@ def test_all_peers_of_a_round_report(study_of):
 
 def test_a_flipped_label_is_not_among_the_events_of_a_run(study_of):
     played = virtual.play(study_of(seed=3, sizes=(10,)))
-    assert not any(isinstance(fact, Flipped) for fact in played.facts)
-    assert sum(isinstance(fact, Accepted) for fact in played.facts) == 10
-    assert sum(isinstance(fact, Reported) for fact in played.facts) == 10
+    assert not any(isinstance(event, Flipped) for event in played.facts)
+    assert sum(isinstance(event, Accepted) for event in played.facts) == 10
+    assert sum(isinstance(event, Reported) for event in played.facts) == 10
 
 
 # -- transparent keys -----------------------------------------------------------------------------------------------
@@ -130,11 +130,11 @@ def test_real_and_transparent_keys_do_not_read_each_other():
 
 def test_transparent_keys_raise_the_same_errors_as_real_ones():
     ada, ben = transparent_keys(b"ada"), transparent_keys(b"ben")
-    box = ada.seal(ben.sealing_public, b"\1", info=b"for ben")
-    assert ben.open(box, info=b"for ben") == b"\1"
+    sealed = ada.seal(ben.sealing_public, b"\1", info=b"for ben")
+    assert ben.open(sealed, info=b"for ben") == b"\1"
     for reader, info in ((ada, b"for ben"), (ben, b"for somebody else")):
         with pytest.raises(AuthenticationFailed):
-            reader.open(box, info=info)
+            reader.open(sealed, info=info)
     record = ada.sign("peer", b"payload")
     signed = ben.verify("peer", record)
     assert (signed.peer_id, signed.payload) == (ada.peer_id, b"payload")
@@ -224,7 +224,7 @@ def test_a_message_takes_its_latency_each_way():
     assert callee.got == [(GetRoster(bytes(32), 0), b"caller", 1.25)]
     assert caller.heard == [(Done(), 1.5)]
     assert network.messages == 2
-    assert [type(fact) for fact in network.facts] == [Asked, events.Held]  # in order, without the flipped label
+    assert [type(event) for event in network.facts] == [Asked, events.Held]  # in order, without the flipped label
 
 
 def test_an_address_without_a_peer_is_unreachable():
@@ -281,14 +281,14 @@ def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(st
     """
     shifts, places = (collections.defaultdict(collections.Counter) for _ in range(2))
     for seed in range(150):
-        study = study_of(seed=seed, sizes=(5, 11))
-        clusters = Clustering.from_payload(study.terms.clustering).assign(study.features)
+        local = study_of(seed=seed, sizes=(5, 11), quorum=16)
+        clusters = Clustering.from_payload(local.terms.clustering).assign(local.features)
         members = [np.flatnonzero(clusters == c).tolist() for c in (0, 1)]
-        asked = [fact for fact in virtual.play(study).facts if isinstance(fact, Asked)]
+        asked = [event for event in virtual.play(local).facts if isinstance(event, Asked)]
         assert len(asked) == 16
-        for fact in asked:
-            mates = members[clusters[fact.peer]]
-            own, other = mates.index(fact.peer), mates.index(fact.mate)
+        for event in asked:
+            mates = members[clusters[event.peer]]
+            own, other = mates.index(event.peer), mates.index(event.mate)
             shifts[len(mates)][(other - own) % len(mates)] += 1
             places[len(mates)][other] += 1
     for counts in (shifts, places):

@@ -109,21 +109,21 @@ async def spoilt(directory, monkeypatch, fault):
     elsewhere = await asyncio.start_server(visited, "127.0.0.1", 0)
     monkeypatch.setattr(HttpServer, "_answer", faulty)
     try:
-        ends, facts, _ = await play(directory, keep=None)
+        ends, events, _ = await play(directory, keep=None)
     finally:
         elsewhere.close()
         await elsewhere.wait_closed()
-    return ends, facts, len(visits)
+    return ends, events, len(visits)
 
 
 @pytest.mark.parametrize("why", FAULTS)
 @on_own_clock
 async def test_a_response_with_an_http_fault_does_not_count_and_its_recipient_abstains(tmp_path, monkeypatch, why):
     fault, _ = FAULTS[why]
-    ends, facts, visits = await spoilt(tmp_path, monkeypatch, fault)
+    ends, events, visits = await spoilt(tmp_path, monkeypatch, fault)
     assert ends == [NO_ANSWER] * 3
-    assert len([fact for fact in facts if isinstance(fact, Asked)]) == 3
-    assert not [fact for fact in facts if isinstance(fact, Held)]
+    assert len([event for event in events if isinstance(event, Asked)]) == 3
+    assert not [event for event in events if isinstance(event, Held)]
     assert visits == 0
 
 

@@ -83,16 +83,16 @@ async def test_with_a_working_store_the_answer_is_sent_after_storing():
     stored = []
     found, heard, ended = await replies(stored.append, 2)
     assert found == [Answer(b"box")] * 2
-    assert [type(fact) for fact in stored] == [Flipped, Answered, Answered]
-    assert [type(fact) for fact in heard] == [Answered, Answered]  # the flip is kept by its own peer
+    assert [type(event) for event in stored] == [Flipped, Answered, Answered]
+    assert [type(event) for event in heard] == [Answered, Answered]  # the flip is kept by its own peer
     assert ended == []
 
 
 async def test_a_failing_store_is_not_called_again():
     asked = []
 
-    def failing(fact):
-        asked.append(fact)
+    def failing(event):
+        asked.append(event)
         raise OSError(5, "Input/output error")
 
     await replies(failing, 3)

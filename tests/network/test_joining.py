@@ -1,6 +1,7 @@
 """How the peers of a process get their manifest, and what a peer of version 0.1.0 gets instead."""
 
 import asyncio
+import math
 import time
 from functools import partial
 from types import SimpleNamespace
@@ -10,11 +11,15 @@ import pytest
 
 from network.http import wire
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.errors import PeerUnreachable
+from p2p_labeldp.network import host
 from p2p_labeldp.network.host import FIRST_ANSWER_SECONDS, fetch_manifest
 from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.network.learner import Proposal, serve
 from p2p_labeldp.network.peers import ASKING_AT_ONCE, Scout
-from p2p_labeldp.protocol.messages import GetManifest, ManifestReply
+from p2p_labeldp.protocol.address import Address
+from p2p_labeldp.protocol.messages import GetManifest, ManifestReply, Refusal
+from p2p_labeldp.protocol.wire import encode
 
 LEARNER, ROUND_SECRET = Keys(b"L" * 32), b"R" * 32
 
@@ -24,8 +29,8 @@ def terms(study_of):
     return study_of().terms.slowed(100)
 
 
-def manifest_of(terms, *, age=0.0):
-    return terms.manifest(round_key=Keys(ROUND_SECRET).sealing_public, opened=time.time() - age)
+def manifest_of(parameters, *, age=0.0):
+    return parameters.manifest(round_key=Keys(ROUND_SECRET).sealing_public, opened=time.time() - age)
 
 
 async def test_the_first_peer_of_a_process_asks_alone_and_the_others_a_few_at_a_time():
@@ -48,6 +53,24 @@ def test_only_a_launched_peer_corrects_a_stale_reply_by_the_clock(terms, age, el
     reply, manifest = ManifestReply(b"", 1.0), manifest_of(terms, age=age)
     assert Scout(asyncio.Event()).elapsed(reply, manifest) == elapsed
     assert Scout().elapsed(reply, manifest) == 1.0
+
+
+async def test_after_a_lost_request_a_peer_gives_the_reason_that_holds_now(monkeypatch, caplog):
+    monkeypatch.setattr(host, "RETRY_SECONDS", (0.0, 0.0))
+    monkeypatch.setattr(host, "SILENT_SECONDS", math.inf)
+    replies = [ManifestReply(b"", 1.0), Refusal("not_ready", retry=True), None]
+
+    async def post(*_, timeout):
+        if (reply := replies.pop()) is None:
+            raise PeerUnreachable("lost")
+        monkeypatch.setattr(host, "SILENT_SECONDS", 0.0)
+        return encode(reply)
+
+    learner, told = Address(LEARNER.peer_id, "learner", 1), []
+    await fetch_manifest(SimpleNamespace(post=post), None, learner, host="p", port=1, patience=600, waiting=told.append)
+    assert told == [host._NO_ROUND]
+    Scout().waits("lost")
+    assert caplog.messages == ["no manifest from the learner yet; asking again: lost"]
 
 
 @pytest.mark.parametrize(("named", "connections"), [(True, 1), (False, 3)])

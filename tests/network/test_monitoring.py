@@ -108,10 +108,10 @@ async def test_metrics_have_prometheus_format_and_name_no_peer():
     await watching(test)
 
 
-def page_after(*facts):
+def page_after(*events):
     metrics = Metrics()
-    for fact in facts:
-        metrics(fact)
+    for event in events:
+        metrics(event)
     text = metrics.page(records=3, sent=TrafficCount(messages_sent=5, bytes_sent=70)).decode()
     return "\n".join(line for line in text.splitlines() if not re.search(r"_created\b", line))
 

@@ -26,8 +26,8 @@ def joined():
 def party(hand=None, *more):
     """Returns the setup of a restarted peer with these stored events, and ``more``."""
     disk = MemoryStore()
-    for fact in (*(() if hand is None else hand.persisted(object)), *more):
-        disk(fact)
+    for event in (*(() if hand is None else hand.persisted(object)), *more):
+        disk(event)
     return PeerSetup(
         keys=keys(1),
         coins=randomness.replay(1, 1),
@@ -45,17 +45,17 @@ def party(hand=None, *more):
 
 def gives_up(one, end):
     """Ends the peer as its process does, and returns the published events."""
-    facts = one.gives_up(*end)
-    for fact in facts:
-        one.store(fact)
-    return facts[-1].outcome, facts[-1].reason
+    events = one.gives_up(*end)
+    for event in events:
+        one.store(event)
+    return events[-1].outcome, events[-1].reason
 
 
 def told_by_a_restart(one):
     """Restarts the peer once more when its learner is back, and returns the published events."""
     again = Hand(one.peer(OPENED))
     again.start(5.0)
-    return [(fact.outcome, fact.reason) for fact in again.facts(Ended)]
+    return [(event.outcome, event.reason) for event in again.facts(Ended)]
 
 
 @pytest.mark.parametrize("left", [joined, committed])
@@ -77,8 +77,8 @@ def test_a_peer_that_had_sent_its_report_ends_without_a_receipt():
 
 
 def test_the_label_is_spent_exactly_if_the_peer_had_a_roster():
-    assert [type(fact) for fact in party(committed()).gives_up(*UNREACHABLE)] == [Flipped, EndedIn]
-    assert [type(fact) for fact in party(joined()).gives_up(*UNREACHABLE)] == [EndedIn]
+    assert [type(event) for event in party(committed()).gives_up(*UNREACHABLE)] == [Flipped, EndedIn]
+    assert [type(event) for event in party(joined()).gives_up(*UNREACHABLE)] == [EndedIn]
 
 
 def test_a_peer_without_an_unfinished_round_has_nothing_to_store():

@@ -28,10 +28,11 @@ from p2p_labeldp.network import host, peers
 from p2p_labeldp.network import learner as learner_process
 from p2p_labeldp.network.host import Host
 from p2p_labeldp.network.http import HttpClient
+from p2p_labeldp.network.key_state import open_beside
 from p2p_labeldp.network.learner import serve
 from p2p_labeldp.network.peer_setup import PeerSetup
 from p2p_labeldp.network.peers import run_peers
-from p2p_labeldp.network.store import Store, open_beside
+from p2p_labeldp.network.store import Store
 from p2p_labeldp.protocol import manifest as manifests
 from p2p_labeldp.protocol import report as reports
 from p2p_labeldp.protocol.address import Address
@@ -66,7 +67,7 @@ def terms(**changes):
     return RoundParameters(**{**values, **changes})
 
 
-def parties(directory, ports, learner, *, keep, policy=None, label=0, enrolled=(), **terms):
+def parties(directory, ports, learner, *, keep, policy=None, label=0, enrolled=(), **parameters):
     """Returns three deployed peers, with state files if ``keep`` is given. The ``enrolled`` ones have an enrolment."""
     found, coins = [], [randomness.Secret(bytes([i]) * 32) for i in range(3)]
     rings = [Keys(one.identity()) for one in coins]
@@ -74,7 +75,7 @@ def parties(directory, ports, learner, *, keep, policy=None, label=0, enrolled=(
     for i, ring in enumerate(rings):
         key, store = Path(directory) / f"{i}.key", None
         if keep is not None:
-            store = keep.enter_context(_closing(open_beside(key, peer_id=ring.peer_id.hex(), **terms)))
+            store = keep.enter_context(_closing(open_beside(key, peer_id=ring.peer_id.hex(), **parameters)))
         found.append(
             PeerSetup(
                 keys=ring,
@@ -106,15 +107,15 @@ class _closing(ExitStack):
 
 async def play(directory, *, round_terms=None, also=lambda _: None, **own):
     """Runs one round. Returns the outcome of each peer, all events, which ``also`` gets too, and the learner's data."""
-    facts, announced, stopped = [], asyncio.get_running_loop().create_future(), asyncio.Event()
+    events, announced, stopped = [], asyncio.get_running_loop().create_future(), asyncio.Event()
     port, *ports = free_ports(4)
 
     async def at_once():
         return round_terms or terms()
 
-    def hear(fact):
-        facts.append(fact)
-        also(fact)
+    def hear(event):
+        events.append(event)
+        also(event)
 
     serving = asyncio.create_task(
         serve(
@@ -133,8 +134,8 @@ async def play(directory, *, round_terms=None, also=lambda _: None, **own):
         await run_peers(parties(directory, ports, learner, **{"keep": keep, **own}), hear)
     stopped.set()
     collected = await serving
-    ends = [(fact.outcome, fact.reason) for fact in facts if isinstance(fact, Ended)]
-    return ends, facts, collected
+    ends = [(event.outcome, event.reason) for event in events if isinstance(event, Ended)]
+    return ends, events, collected
 
 
 def wipe(directory):
@@ -154,18 +155,18 @@ def told_by(directory):
 
 @on_own_clock
 async def test_a_label_is_released_once_and_a_peer_without_its_ledger_repeats_the_flip(tmp_path):
-    ends, facts, _ = await play(tmp_path)
+    ends, events, _ = await play(tmp_path)
     assert ends == [REPORTED] * 3
     told = told_by(tmp_path)
     assert len(told) == 3  # also by peers that got no label request
-    assert not [fact for fact in facts if isinstance(fact, Flipped)]
+    assert not [event for event in events if isinstance(event, Flipped)]
 
-    again, facts, nothing = await play(tmp_path)  # the next round of the same learner
+    again, events, nothing = await play(tmp_path)  # the next round of the same learner
     assert again == [SPENT] * 3
-    abouts = {fact.about for fact in facts if isinstance(fact, Rejected) and fact.peer != "learner"}
+    abouts = {event.about for event in events if isinstance(event, Rejected) and event.peer != "learner"}
     assert "label spent: 'label' was released in another round" in abouts
     assert nothing.reports == nothing.rosters == ()
-    assert not [fact for fact in facts if isinstance(fact, Asked | Answered)]
+    assert not [event for event in events if isinstance(event, Asked | Answered)]
 
     wipe(tmp_path)
     anew, _, _ = await play(tmp_path, new_state=True)  # the control: the ledger switched off
@@ -176,20 +177,20 @@ async def test_a_label_is_released_once_and_a_peer_without_its_ledger_repeats_th
 @pytest.mark.parametrize("label", [0, 1])
 @on_own_clock
 async def test_peers_refuse_a_roster_that_exceeds_their_limit(tmp_path, label):
-    ends, facts, collected = await play(tmp_path, policy=Policy(local_epsilon=1.0), keep=None, label=label)
+    ends, events, collected = await play(tmp_path, policy=Policy(local_epsilon=1.0), keep=None, label=label)
     assert ends == [POLICY] * 3
     assert collected.reports == ()
     assert [roster.size for roster in collected.rosters] == [3]
-    assert all("policy: local epsilon" in f.about for f in facts if isinstance(f, Rejected) and f.peer != "learner")
-    assert not [fact for fact in facts if isinstance(fact, Asked | Answered)]
+    assert all("policy: local epsilon" in f.about for f in events if isinstance(f, Rejected) and f.peer != "learner")
+    assert not [event for event in events if isinstance(event, Asked | Answered)]
 
 
 @on_own_clock
 async def test_peers_refuse_a_manifest_with_a_minimum_of_two_and_send_no_record(tmp_path):
-    ends, facts, collected = await play(tmp_path, round_terms=terms(minimum_size=2), keep=None)
+    ends, events, collected = await play(tmp_path, round_terms=terms(minimum_size=2), keep=None)
     assert ends == [POLICY] * 3
     assert collected.rosters == ()
-    abouts = {fact.about for fact in facts if isinstance(fact, Rejected) and fact.peer != "learner"}
+    abouts = {event.about for event in events if isinstance(event, Rejected) and event.peer != "learner"}
     assert "policy: minimum size 2 below 3" in abouts
 
 
@@ -224,7 +225,7 @@ async def test_a_round_with_an_allowlist_admits_only_enrolled_peers(tmp_path, en
 async def test_a_manifest_with_another_signer_is_refused_even_if_the_learner_sends_it(tmp_path, forge):
     envelope = manifests.sign(terms().manifest(round_key=ROUND_KEY, opened=time.time()), LEARNER)
     opened = manifests.open_manifest(envelope, keys=LEARNER, learner=LEARNER.peer_id)
-    facts = []
+    events = []
     port, *ports = free_ports(4)
     async with HttpClient() as client:
         host = Host(key=LEARNER.signing_key, client=client, sink=lambda _: None)
@@ -234,11 +235,11 @@ async def test_a_manifest_with_another_signer_is_refused_even_if_the_learner_sen
             collector = Collector(envelope=forge(envelope), opened=opened, keys=LEARNER, round_keys=LEARNER, rng=rng)
             host.start(collector, elapsed=0.0)
             where = Address(LEARNER.peer_id, "127.0.0.1", port)
-            await run_peers(parties(tmp_path, ports, where, keep=None), facts.append)
+            await run_peers(parties(tmp_path, ports, where, keep=None), events.append)
         finally:
             await host.close()
-    assert [(fact.outcome, fact.reason) for fact in facts if isinstance(fact, Ended)] == [POLICY] * 3
-    assert {fact.about.partition(": ")[0] for fact in facts if isinstance(fact, Rejected)} == {"policy"}
+    assert [(event.outcome, event.reason) for event in events if isinstance(event, Ended)] == [POLICY] * 3
+    assert {event.about.partition(": ")[0] for event in events if isinstance(event, Rejected)} == {"policy"}
 
 
 @pytest.mark.parametrize("deployed", [True, False])
@@ -252,7 +253,7 @@ async def test_peers_log_once_that_the_learner_is_not_reachable(tmp_path, monkey
     ends = []
     with ExitStack() as keep:
         three = parties(tmp_path, ports, Address(LEARNER.peer_id, "127.0.0.1", nobody), keep=keep if deployed else None)
-        await run_peers(three, lambda fact: ends.append(fact) if isinstance(fact, Ended) else None)
+        await run_peers(three, lambda event: ends.append(event) if isinstance(event, Ended) else None)
     assert [end.outcome for end in ends] == [Outcome.UNREACHABLE] * 3
     said = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
     assert len(said) == deployed
@@ -273,17 +274,17 @@ async def test_a_small_clock_difference_is_accepted_and_a_large_one_fails_with_i
 async def test_if_the_state_cannot_be_written_the_peer_fails_and_its_label_is_not_released(tmp_path, monkeypatch):
     spent = Store.__call__
 
-    def full(self, fact):
-        if self.path.name == "0.key.state" and isinstance(fact, Flipped):
+    def full(self, event):
+        if self.path.name == "0.key.state" and isinstance(event, Flipped):
             raise OSError(28, "No space left on device")
-        spent(self, fact)
+        spent(self, event)
 
     monkeypatch.setattr(Store, "__call__", full)
-    ends, facts, collected = await play(tmp_path)
+    ends, events, collected = await play(tmp_path)
     assert (Outcome.FAILED, Reason.CRASHED) in ends
     assert len(ends) == 3
     me = Keys(randomness.Secret(bytes(32)).identity()).peer_id.hex()
-    assert not [fact for fact in facts if isinstance(fact, Answered) and fact.peer == me]
+    assert not [event for event in events if isinstance(event, Answered) and event.peer == me]
     assert collected.reports == ()  # three of three have to hold an answer
 
 
@@ -349,7 +350,7 @@ async def test_a_restarted_peer_waits_for_its_learner_only_until_the_end_of_its_
         async with asyncio.timeout(60):
             await run_peers([party], heard.append)
         after = party.patience(time.time(), usual=600.0)  # the peer has ended that round
-    assert [(fact.outcome, fact.reason) for fact in heard if isinstance(fact, Ended)] == [
+    assert [(event.outcome, event.reason) for event in heard if isinstance(event, Ended)] == [
         (Outcome.FAILED, Reason.CRASHED)
     ]
     assert after == 600.0
@@ -370,7 +371,7 @@ async def test_a_peer_that_gives_up_its_learner_stores_the_outcome(tmp_path, mon
         heard = []
         await run_peers([party], heard.append, stopped=stopped)
         past = restart.read(party.store.facts())
-    (end,) = (fact for fact in heard if isinstance(fact, Ended))
+    (end,) = (event for event in heard if isinstance(event, Ended))
     expected = (Outcome.ABSTAINED, Reason.NOT_READY) if told_to_end else (Outcome.UNREACHABLE, None)
     assert (end.outcome, end.reason) == expected
     assert past.outcome == end
@@ -415,10 +416,10 @@ async def test_a_learner_that_cannot_store_its_round_returns_no_result(tmp_path)
     """With a result, the command would erase the state file, and with it the key of the remaining reports."""
 
     class Full(Store):
-        def __call__(self, fact):
+        def __call__(self, event):
             if self.facts():
                 raise OSError("No space left on device")
-            super().__call__(fact)
+            super().__call__(event)
 
     short = terms(deadlines=Deadlines(join=0.1, exchange=0.2, closing=0.3, report=0.4))
     others = {"host": "127.0.0.1", "port": 0, "sink": id, "announce": id, "stopped": asyncio.Event()}

@@ -81,12 +81,12 @@ async def test_client_and_server_can_use_tls(tmp_path):
 async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, study_of):
     both = loaded(tmp_path)
     phases = {"deadlines": Deadlines(join=8.0, exchange=20.0, closing=26.0, report=28.0), "gossip_period": 0.3}
-    study = study_of(seed=1, sizes=(4,), **phases)
+    local = study_of(seed=1, sizes=(4,), **phases)
     heard, listens = [], asyncio.get_running_loop().create_future()
-    places = [(HOST, port) for port in free_ports(len(study))]
+    places = [(HOST, port) for port in free_ports(len(local))]
 
     async def terms():
-        return study.terms
+        return local.terms
 
     learner = serve(
         terms,
@@ -100,17 +100,17 @@ async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, stud
     )
     serving = asyncio.ensure_future(learner)
     at = await listens
-    rings = [Keys(randomness.replay(1, i).identity()) for i in range(len(study))]
+    rings = [Keys(randomness.replay(1, i).identity()) for i in range(len(local))]
     specs = peer_specs(
-        study,
-        secrets=draw_secrets(study),
+        local,
+        secrets=draw_secrets(local),
         ids=[ring.peer_id for ring in rings],
         places=places,
         learner=Address(at.peer_id, at.host, at.port),
     )
     await run_peers([of_study(spec, ring) for spec, ring in zip(specs, rings, strict=True)], heard.append, tls=both)
     await serving
-    assert events.transcript(heard) == events.transcript(virtual.play(study).facts)
+    assert events.transcript(heard) == events.transcript(virtual.play(local).facts)
 
 
 async def test_with_tls_messages_are_not_readable_on_the_network(tmp_path):

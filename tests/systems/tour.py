@@ -29,7 +29,7 @@ from p2p_labeldp.cli.app import COMMANDS, main
 from p2p_labeldp.data.user_tables.findings import quoted
 from p2p_labeldp.engines.processes import parent_death
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network import store
+from p2p_labeldp.network import key_state
 from p2p_labeldp.results import run_directory
 from p2p_labeldp.sites import codes, invitation
 
@@ -258,7 +258,7 @@ def test_a_lock_is_waited_for_and_leaves_the_file_readable():
 @only_stand_in
 def test_what_records_a_spent_label_is_on_disk(tmp_path):
     flushed = sys.modules["sitecustomize"].flushed
-    with closing(store.open_beside(tmp_path / "key", peer_id="00")) as state:
+    with closing(key_state.open_beside(tmp_path / "key", peer_id="00")) as state:
         assert state._db.execute("PRAGMA fullfsync").fetchone() == (1,)
     assert flushed[-2:] == [f"{tmp_path}/key.used.new", f"{tmp_path}/key.used" if SYSTEM == "win32" else str(tmp_path)]
 

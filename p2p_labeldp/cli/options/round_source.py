@@ -77,9 +77,9 @@ def chosen(
 
 def learner_store(key: str, *, state: str | None, used: str | None, new_state: bool) -> Store:
     """Opens the state file of a learner's key."""
-    from p2p_labeldp.network import store
+    from p2p_labeldp.network import key_state
 
-    return store.open_beside(
+    return key_state.open_beside(
         Path(key),
         peer_id=keys_of(key)[1],
         state=None if state is None else Path(state),

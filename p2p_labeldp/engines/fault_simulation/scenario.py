@@ -94,7 +94,7 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
         study=True,
         quorum=peers if early_endings else 0,
     )
-    study = LocalRound(
+    local = LocalRound(
         terms=parameters,
         features=features,
         labels=np.array([rng.randrange(2) for _ in range(peers)]),
@@ -102,4 +102,4 @@ def draw(seed: int, preset: str, *, early_endings: bool = False) -> Scenario:
         seed=seed,
     )
     expected = EARLY_ENDS if early_endings else DEADLINES
-    return Scenario(seed=seed, study=study, faults=presets.draw(preset, rng, peers=peers, deadlines=expected))
+    return Scenario(seed=seed, study=local, faults=presets.draw(preset, rng, peers=peers, deadlines=expected))

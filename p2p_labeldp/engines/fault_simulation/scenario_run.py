@@ -52,8 +52,8 @@ class ScenarioRun:
     """Simulates a scenario. It is also the network's ``FaultWatcher``, and records data for the invariant checks."""
 
     def __init__(self, scenario: Scenario) -> None:
-        self.study = study = scenario.study
-        self.cast = cast(study)
+        self.study = local = scenario.study
+        self.cast = cast(local)
         self.overheard: list[tuple[bytes, AnyMessage]] = []
         self._scenario = scenario
         self._ids = {i: ring.peer_id for i, ring in enumerate(self.cast.rings)}
@@ -62,7 +62,7 @@ class ScenarioRun:
         self._malicious = {fault.party for fault in scenario.faults if isinstance(fault, Lie)}
         self._crashes = [(fault, itertools.count()) for fault in scenario.faults if isinstance(fault, Crash)]
         self._last_crash: dict[int, Crash] = {}
-        self._disks = {party: MemoryStore() for party in (LEARNER, *range(len(study)))}
+        self._disks = {party: MemoryStore() for party in (LEARNER, *range(len(local)))}
         self._starts = dict.fromkeys(self._disks, 0)
         self._moves = dict.fromkeys(self._disks, 0)
         self._machines: dict[int, StateMachine] = {}

@@ -36,10 +36,10 @@ class ExpectedRosters(msgspec.Struct, frozen=True, array_like=True):
 
 def expected_rosters(study: LocalRound) -> ExpectedRosters | None:
     """Plans the rosters that a run has if all its peers join. None if there is no flip probability to plan."""
-    terms = study.terms
-    if terms.target_epsilon is None or terms.masking is not None:
+    parameters = study.terms
+    if parameters.target_epsilon is None or parameters.masking is not None:
         return None
-    counts = np.bincount(Clustering.from_payload(terms.clustering).assign(study.features))
-    sizes = sorted({int(count) for count in counts if count >= max(2, terms.minimum_size)})
-    roster.plan_together(sizes, terms)
-    return ExpectedRosters(terms.target_epsilon, tuple(roster.plan_for(size, terms) for size in sizes))
+    counts = np.bincount(Clustering.from_payload(parameters.clustering).assign(study.features))
+    sizes = sorted({int(count) for count in counts if count >= max(2, parameters.minimum_size)})
+    roster.plan_together(sizes, parameters)
+    return ExpectedRosters(parameters.target_epsilon, tuple(roster.plan_for(size, parameters) for size in sizes))

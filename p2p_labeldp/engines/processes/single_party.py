@@ -38,18 +38,18 @@ def main() -> int:
     """Runs the peer or learner until its round ends."""
     match sys.argv[1:]:
         case ["learner", host, port] if port.isdigit():
-            terms = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=RoundParameters)
-            asyncio.run(_learner(terms, host, int(port)))
+            parameters = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=RoundParameters)
+            asyncio.run(_learner(parameters, host, int(port)))
         case ["peer", seed] if seed.isdigit():
             spec = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=PeerSpec)
             asyncio.run(_peer(msgspec.structs.replace(spec, seed=randomness.check_seed(int(seed)))))
         case _:
-            print("usage: single_party learner HOST PORT | peer SEED; terms or spec on stdin", file=sys.stderr)  # noqa: T201  its usage
+            print("usage: single_party learner HOST PORT | peer SEED; input on stdin", file=sys.stderr)  # noqa: T201
             return 2
     return 0
 
 
-async def _learner(terms: RoundParameters, host: str, port: int) -> None:
+async def _learner(parameters: RoundParameters, host: str, port: int) -> None:
     signalled, stopped = asyncio.Event(), asyncio.Event()
     loop = asyncio.get_running_loop()
     loop.add_signal_handler(signal.SIGUSR1, signalled.set)
@@ -57,7 +57,7 @@ async def _learner(terms: RoundParameters, host: str, port: int) -> None:
 
     async def when_signalled() -> RoundParameters:
         await signalled.wait()
-        return terms
+        return parameters
 
     keys = Keys(randomness.secure().identity())
     setup = LearnerSetup(keys=keys, host=host, port=port, sink=_print_event, announce=print_address, bind=EVERYWHERE)

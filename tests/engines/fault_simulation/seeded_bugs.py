@@ -32,6 +32,8 @@ SHOWN_BY = {
     "stopped_and_ready": ("stops", 1),
     "timers_ring_after_messages": ("stops", 7),
     "learner_forgets_what_it_accepted": ("any", 114),
+    "report_sealed_again_on_retry": ("any", 103),
+    "the_round_does_not_end": ("any", 39),
 }
 """Preset and seed of the first scenario that shows a bug, for the bugs that few scenarios show. The search
 starts there. After a change to the protocol that changes the scenarios, it takes longer."""
@@ -45,11 +47,11 @@ def bug(seed):
 @bug
 def no_memo(patch):
     """The peer flips its label again for each request."""
-    flip, coins = Exchange.flip, random.Random(1)
+    flip, randomness = Exchange.flip, random.Random(1)
 
     def fresh(self):
         self._flipped = None
-        self._randomness = Replay(coins.getrandbits(60), 0)
+        self._randomness = Replay(randomness.getrandbits(60), 0)
         return flip(self)
 
     patch.setattr(Exchange, "flip", fresh)
@@ -57,13 +59,13 @@ def no_memo(patch):
 
 @bug
 def second_mate_on_retry(patch):
-    next_try, coins, tried = Calls._try, random.Random(1), set()
+    next_try, randomness, tried = Calls._try, random.Random(1), set()
 
     def again(self, member):
         exchange = self._peer.my.exchange
         to, message, then = next_try(self, member) or (None, None, None)
         if member == exchange.mate and self in tried:
-            to = address_of(coins.choice(list(self._peer.directory.mates)))
+            to = address_of(randomness.choice(list(self._peer.directory.mates)))
         elif member == exchange.mate:
             tried.add(self)
         return message and (to, message, then)
@@ -221,7 +223,7 @@ def strangers_answered(patch):
 def learner_forgets_what_it_accepted(patch):
     recall = Collector._recall
     patch.setattr(
-        Collector, "_recall", lambda self, fact: None if isinstance(fact, AcceptedFrom) else recall(self, fact)
+        Collector, "_recall", lambda self, event: None if isinstance(event, AcceptedFrom) else recall(self, event)
     )
 
 
@@ -271,10 +273,10 @@ def mate_is_never_oneself(patch):
     draw = Exchange.draw
 
     def others(self):
-        mate = draw(self)
+        member = draw(self)
         members = self._roster.members
-        if mate == self._keys.peer_id:
-            self.mate = members[(members.index(mate) + 1) % len(members)]
+        if member == self._keys.peer_id:
+            self.mate = members[(members.index(member) + 1) % len(members)]
         return self.mate
 
     patch.setattr(Exchange, "draw", others)

@@ -16,17 +16,17 @@ def test_a_memory_store_equals_the_state_file_after_each_event(seed, party, tmp_
     written, disk = [], play._disks[party]
 
     class Tapped(MemoryStore):
-        def __call__(self, fact):
-            written.append(fact)
-            super().__call__(fact)
+        def __call__(self, event):
+            written.append(event)
+            super().__call__(event)
 
     disk.__class__ = Tapped
     play.verdict()
     store, memory = Store(tmp_path / "state", peer_id="aa"), MemoryStore()
     assert len(written) > 3
-    for fact in written:
-        store(fact)
-        memory(fact)
+    for event in written:
+        store(event)
+        memory(event)
         assert store.facts() == memory.facts()
         assert {repr(r).split("peer")[0] for r in store.ledger()._of("0")} == {
             repr(r).split("peer")[0] for r in memory.ledger()._of("0")

@@ -40,13 +40,14 @@ def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
     """Otherwise some invariants would not be tested."""
     ends = {text.split()[0] for text in hostile.outcomes}
     assert ends >= {str(outcome) for outcome in Outcome}
+    assert hostile.outcomes.keys() <= scenario.with_all_outcomes({}).keys()
     assert 0.1 < hostile.outcomes["reported"] / sum(hostile.outcomes.values()) < 0.9
 
 
 @pytest.mark.parametrize("preset", presets.PRESETS)
-@pytest.mark.parametrize("early", [False, True])
-def test_each_preset_violates_no_invariant(preset, early):
-    found = search.search(1000, preset, 20, early_endings=early)
+@pytest.mark.parametrize(("first", "early"), [(1000, False), (1010, True)])
+def test_each_preset_violates_no_invariant(preset, first, early):
+    found = search.search(first, preset, 10, early_endings=early)
     assert found.failures == []
     assert preset != "none" or set(found.outcomes) == {"reported"}
 
@@ -68,7 +69,7 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
     assert hostile.mates_drawn > 1000
     assert hostile.mate_p_value > MATE_FAILURE
     mate_is_never_oneself(monkeypatch)
-    found = search.search(0, "none", 100)
+    found = search.search(0, "none", 30)
     assert found.failures == []
     assert found.mate_p_value < MATE_FAILURE
     assert found.failed

@@ -63,20 +63,20 @@ def test_fewer_cores_give_longer_rounds_but_not_fewer_peers():
 def test_a_real_round_needs_the_resources_that_were_estimated(study_of):
     """Memory of every process late in a round, its descriptors and threads. The number of peers that fit is too low by
     less than half, and never too high."""
-    study = simulated(study_of(seed=1, sizes=SIZES, **EARLY))
+    local = simulated(study_of(seed=1, sizes=SIZES, **EARLY))
     ready, seen = [], {}
 
-    def look(fact):
-        ready.append(isinstance(fact, Ready))
-        if sum(ready) == len(study) and not seen:
+    def look(event):
+        ready.append(isinstance(event, Ready))
+        if sum(ready) == len(local) and not seen:
             pids = processes_of(os.getpid())
             with held_still(pids):
                 seen.update({pid: taken(pid) for pid in pids})
 
-    launcher.play(study, on_fact=look)
+    launcher.play(local, on_fact=look)
     peers = [found for found in seen.values() if found["parent"] != os.getpid()]
     shared = [found for found in seen.values() if found["parent"] == os.getpid()]
-    assert (len(peers), len(shared)) == (len(study), 2)
+    assert (len(peers), len(shared)) == (len(local), 2)
     for found in peers:
         assert capacity.PEER_BYTES / 2 < found["memory"] <= capacity.PEER_BYTES
         assert found["descriptors"] <= capacity.PEER_DESCRIPTORS

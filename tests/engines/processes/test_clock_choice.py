@@ -44,8 +44,8 @@ class Started(BaseException):
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("setting", [[], ["--set", "network.clock=real"]], ids=["default", "real"])
 def test_commands_take_the_simulated_clock_unless_told_otherwise(monkeypatch, tmp_path, command, setting):
-    def play(study, **_):
-        raise Started(study.simulated_clock)
+    def play(local, **_):
+        raise Started(local.simulated_clock)
 
     monkeypatch.chdir(tmp_path)
     for module in (launcher, updates_launcher):
@@ -135,9 +135,11 @@ def test_a_round_that_the_peers_refuse_has_status_0(capsys, setting):
 
 
 def test_an_audit_without_reports_has_status_1(monkeypatch, capsys):
-    def play(study):
-        terms = msgspec.structs.replace(study.terms, deadlines=Deadlines(join=1e-6, exchange=2, closing=3, report=4))
-        return virtual.play(dataclasses.replace(study, terms=terms))
+    def play(local):
+        parameters = msgspec.structs.replace(
+            local.terms, deadlines=Deadlines(join=1e-6, exchange=2, closing=3, report=4)
+        )
+        return virtual.play(dataclasses.replace(local, terms=parameters))
 
     monkeypatch.setattr(launcher, "play", play)
     assert main([*COMMANDS["audit"], "--peers", "16", "--quiet"]) == 1

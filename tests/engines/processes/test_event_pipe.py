@@ -25,7 +25,7 @@ def writes(monkeypatch):
 
 
 def lines(*told):
-    return b"".join(events.encode(fact) + b"\n" for fact in told)
+    return b"".join(events.encode(event) + b"\n" for event in told)
 
 
 async def test_an_event_of_a_peer_is_written_at_once(writes):
@@ -46,8 +46,8 @@ async def test_events_about_requests_are_written_with_the_next_other_event_in_or
 async def test_no_write_exceeds_pipe_buf(writes):
     pipe, found = writes
     told = [exchanged(i) for i in range(200)]
-    for fact in told:
-        pipe(fact)
+    for event in told:
+        pipe(event)
     pipe(Rejected(peer=1, about="x" * events.MAX_ABOUT))
     assert all(len(data) <= select.PIPE_BUF for _, data in found)
     assert 2 < len(found) < 20
@@ -86,8 +86,8 @@ def tallied(members, peer=1):
 async def test_a_long_event_arrives_in_order(writes, members):
     pipe, found = writes
     facts_told = [exchanged(1), tallied(members), Answered(peer=1, asker=2)]
-    for fact in facts_told:
-        pipe(fact)
+    for event in facts_told:
+        pipe(event)
     written = [data for _, data in found]
     assert all(len(data) <= select.PIPE_BUF for data in written)
     assert any(data[:1].isdigit() for data in written) == (members > 12_000)  # 12,000 just fit into one

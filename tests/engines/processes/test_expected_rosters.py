@@ -23,7 +23,7 @@ def test_a_given_flip_probability_needs_no_plan(study_of):
 
 
 def test_another_process_takes_over_plans_and_checks_instead_of_computing_them(study_of, monkeypatch):
-    terms = study_of(sizes=(5, 8), target_epsilon=1.0).terms
+    parameters = study_of(sizes=(5, 8), target_epsilon=1.0).terms
     sent = msgspec.msgpack.encode(expected_rosters(study_of(sizes=(5, 8), target_epsilon=1.0)))
     forget()
     expected = msgspec.msgpack.decode(sent, type=ExpectedRosters)
@@ -31,7 +31,7 @@ def test_another_process_takes_over_plans_and_checks_instead_of_computing_them(s
     expected.check()
     monkeypatch.setattr(planning, "_by_case", None)  # computing anything would fail
     for plan in expected.plans:
-        assert roster.plan_for(plan.size, terms) == plan
+        assert roster.plan_for(plan.size, parameters) == plan
         assert roster.fits(plan.size, plan.holding_minimum, plan.flip_probability, 1.0, plan.num_classes)
     monkeypatch.undo()
     forget()

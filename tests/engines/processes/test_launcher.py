@@ -42,70 +42,71 @@ EARLY = {
     "gossip_period": 0.4,
     "quorum": sum(SIZES),
 }
-SEEDS = range(20)
-CLASSES = (2, 2, 2, 3, 10)
-AT_ONCE = 4  # simultaneous rounds, which also tests that runs can share a computer
+ROUNDS = [(2, 1), (2, 1), (3, 1), (3, 6), (10, 6), (10, 5)]  # classes, and clusters of each size; 520 peers in all
+AT_ONCE = 3  # simultaneous rounds, which also tests that runs can share a computer
 
 
-def simulated(study, **changes):
-    return dataclasses.replace(study, simulated_clock=True, **changes)
+def simulated(local, **changes):
+    return dataclasses.replace(local, simulated_clock=True, **changes)
 
 
 @pytest.fixture(scope="module")
 def rounds(study_of):
-    """Runs twenty rounds of 26 peer processes with 2, 3 or 10 classes. Maps each seed to its round and result."""
+    """Runs six rounds, and maps each seed to its round and result. Large rounds have 26 peers in each process."""
 
     def play(seed):
-        terms = {"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}
-        terms["classes"] = tuple(map(str, range(CLASSES[seed % len(CLASSES)])))
-        study = simulated(study_of(seed=seed, sizes=SIZES, **EARLY, **terms))
-        return seed, (study, launcher.play(study))
+        classes, repeats = ROUNDS[seed]
+        parameters = {"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}
+        parameters |= EARLY | {"classes": tuple(map(str, range(classes))), "quorum": repeats * sum(SIZES)}
+        packed = 1 if repeats == 1 else sum(SIZES)
+        local = simulated(study_of(seed=seed, sizes=SIZES * repeats, **parameters), peers_per_process=packed)
+        return seed, (local, launcher.play(local))
 
     with ThreadPoolExecutor(AT_ONCE) as pool:
-        return dict(pool.map(play, SEEDS))
+        return dict(pool.map(play, range(len(ROUNDS))))
 
 
 def test_three_engines_give_the_same_round(rounds):
-    for study, played in rounds.values():
-        transcript, reports = on_arrays(study)
+    for local, played in rounds.values():
+        transcript, reports = on_arrays(local)
         assert events.transcript(played.facts) == transcript
-        assert events.transcript(virtual.play(study).facts) == transcript
+        assert events.transcript(virtual.play(local).facts) == transcript
         collected = played.collected.reports
         assert [(report.peer, report.cluster, report.label) for report in collected] == reports
         features = np.array([report.features for report in collected])
-        assert accuracy(study, features, reports) == accuracy(study, study.features, reports)
+        assert accuracy(local, features, reports) == accuracy(local, local.features, reports)
 
 
 def test_every_peer_reports(rounds):
-    for study, played in rounds.values():
-        ends = [fact for fact in played.facts if isinstance(fact, Ended)]
-        assert collections.Counter(fact.outcome for fact in ends) == {Outcome.REPORTED: len(study)}
+    for local, played in rounds.values():
+        ends = [event for event in played.facts if isinstance(event, Ended)]
+        assert collections.Counter(event.outcome for event in ends) == {Outcome.REPORTED: len(local)}
 
 
 def test_another_seed_gives_another_transcript(rounds):
-    assert len({tuple(events.transcript(played.facts)) for _, played in rounds.values()}) == len(SEEDS)
+    assert len({tuple(events.transcript(played.facts)) for _, played in rounds.values()}) == len(ROUNDS)
 
 
 def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(rounds):
     """Tests 520 selections of real peers: the rank of the selected member, and self-selections against 1/s.
 
-    A correct engine fails either test with probability below 1e-6 (chi-square tail; the counts per cell exceed 40).
+    A correct engine fails either test with probability below 1e-6 (chi-square tail; each cell expects 20).
     """
     ranks, selves, expected_selves = {size: collections.Counter() for size in SIZES}, 0, 0.0
-    for study, played in rounds.values():
-        cluster = {fact.peer: fact.cluster for fact in played.facts if isinstance(fact, Joined)}
+    for local, played in rounds.values():
+        cluster = {event.peer: event.cluster for event in played.facts if isinstance(event, Joined)}
         members = collections.defaultdict(list)
         for peer in sorted(cluster):
             members[cluster[peer]].append(peer)
-        for fact in played.facts:
-            if isinstance(fact, Asked):
-                mates = members[cluster[fact.peer]]
-                ranks[len(mates)][mates.index(fact.mate)] += 1
-                selves += fact.mate == fact.peer
+        for event in played.facts:
+            if isinstance(event, Asked):
+                mates = members[cluster[event.peer]]
+                ranks[len(mates)][mates.index(event.mate)] += 1
+                selves += event.mate == event.peer
                 expected_selves += 1 / len(mates)
-        assert len(study) == len(cluster)
+        assert len(local) == len(cluster)
     total = sum(sum(counts.values()) for counts in ranks.values())
-    assert total == len(SEEDS) * sum(SIZES)
+    assert total == 520
     statistic = freedom = 0.0
     for size, counts in ranks.items():
         expected = sum(counts.values()) / size
@@ -186,11 +187,11 @@ def test_no_process_is_left_two_seconds_after_the_launcher_is_ended(number, at_l
 MARK = b"\x3f\xe0MARK"  # the first six bytes of a number near 1/2; the last two number the peer
 
 
-def marked(study):
+def marked(local):
     """Returns the round in which each peer's second feature contains its ordinal."""
-    features = study.features.copy()
-    features[:, 1] = [struct.unpack(">d", MARK + i.to_bytes(2, "big"))[0] for i in range(len(study))]
-    return dataclasses.replace(study, features=features)
+    features = local.features.copy()
+    features[:, 1] = [struct.unpack(">d", MARK + i.to_bytes(2, "big"))[0] for i in range(len(local))]
+    return dataclasses.replace(local, features=features)
 
 
 @contextlib.contextmanager
@@ -223,32 +224,32 @@ def holds(pid):
 
 def test_a_peer_process_holds_only_its_own_example(study_of):
     """Searches the memory of the running processes, including freed memory that was not overwritten."""
-    study = marked(simulated(study_of(seed=1, sizes=SIZES, **EARLY)))
+    local = marked(simulated(study_of(seed=1, sizes=(5, 5), **EARLY | {"quorum": 10})))
     seen = {}
     joined = []
 
-    def look(fact):
-        joined.append(isinstance(fact, Joined))
-        if sum(joined) == len(study) and not seen:
+    def look(event):
+        joined.append(isinstance(event, Joined))
+        if sum(joined) == len(local) and not seen:
             pids = processes_of(os.getpid())
             with held_still(pids):
                 seen.update({pid: holds(pid) for pid in pids})
 
-    launcher.play(study, on_fact=look)
+    launcher.play(local, on_fact=look)
     held = sorted(seen.values(), key=len)
-    assert [len(examples) for examples in held] == [0, 0] + [1] * len(study)  # learner and zygote, then the peers
-    assert set.union(*held) == set(range(len(study)))
+    assert [len(examples) for examples in held] == [0, 0] + [1] * len(local)  # learner and zygote, then the peers
+    assert set.union(*held) == set(range(len(local)))
 
 
 def test_directories_converge_with_the_learner_stopped(study_of):
     deadlines = Deadlines(join=12.0, exchange=14.0, closing=15.0, report=16.0)
-    study = study_of(seed=2, sizes=SIZES, deadlines=deadlines, gossip_period=0.4)
+    local = study_of(seed=2, sizes=SIZES, deadlines=deadlines, gossip_period=0.4)
     stopped = []
 
-    def stop_learner(fact):
-        if isinstance(fact, Joined):
+    def stop_learner(event):
+        if isinstance(event, Joined):
             stop_learner.joined += 1
-        if stop_learner.joined == len(study) and not stopped:
+        if stop_learner.joined == len(local) and not stopped:
             (learner,) = (
                 pid
                 for pid in processes_of(os.getpid())
@@ -259,29 +260,29 @@ def test_directories_converge_with_the_learner_stopped(study_of):
             threading.Timer(20.0, os.kill, (learner, signal.SIGCONT)).start()  # so that it can hand over and end
 
     stop_learner.joined = 0
-    played = launcher.play(study, on_fact=stop_learner)
+    played = launcher.play(local, on_fact=stop_learner)
     assert stopped
-    gathered = [fact for fact in played.facts if isinstance(fact, Gathered)]
-    sizes = collections.Counter(fact.cluster for fact in played.facts if isinstance(fact, Joined))
-    assert len(gathered) == len(study)
-    assert all(fact.records == sizes[fact.cluster] for fact in gathered)
-    ends = collections.Counter(fact.outcome for fact in played.facts if isinstance(fact, Ended))
-    assert ends == {Outcome.UNREACHABLE: len(study)}
+    gathered = [event for event in played.facts if isinstance(event, Gathered)]
+    sizes = collections.Counter(event.cluster for event in played.facts if isinstance(event, Joined))
+    assert len(gathered) == len(local)
+    assert all(event.records == sizes[event.cluster] for event in gathered)
+    ends = collections.Counter(event.outcome for event in played.facts if isinstance(event, Ended))
+    assert ends == {Outcome.UNREACHABLE: len(local)}
 
 
-@pytest.mark.parametrize("packed", [1, 7, 64])
+@pytest.mark.parametrize("packed", [7, 64])
 def test_peers_packed_into_processes_have_the_same_transcript(study_of, packed):
-    """26 peers: each alone, in four processes of at most seven, all in one."""
-    study = study_of(seed=4, sizes=SIZES, **EARLY)
+    """26 peers in four processes of at most seven, or all in one."""
+    local = study_of(seed=4, sizes=SIZES, **EARLY)
     processes = set()
 
-    def look(fact):
-        if isinstance(fact, Joined) and not processes:  # the round opens when all listen
+    def look(event):
+        if isinstance(event, Joined) and not processes:  # the round opens when all listen
             processes.update(processes_of(os.getpid()))
 
-    played = launcher.play(simulated(study, peers_per_process=packed), on_fact=look)
-    assert events.transcript(played.facts) == on_arrays(study)[0]
-    assert len(processes) - 2 == math.ceil(len(study) / packed)  # learner and zygote have none
+    played = launcher.play(simulated(local, peers_per_process=packed), on_fact=look)
+    assert events.transcript(played.facts) == on_arrays(local)[0]
+    assert len(processes) - 2 == math.ceil(len(local) / packed)  # learner and zygote have none
 
 
 WARM_FORKS = r"""
@@ -311,4 +312,4 @@ def test_forked_processes_draw_different_ephemeral_keys():
     keys = Keys(bytes(32))
     assert len(boxes[0]) == len(boxes[1]) > 32
     assert boxes[0] != boxes[1]
-    assert [keys.open(box, info=b"i") for box in boxes] == [b"1", b"1"]
+    assert [keys.open(sealed, info=b"i") for sealed in boxes] == [b"1", b"1"]

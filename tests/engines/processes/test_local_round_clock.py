@@ -41,9 +41,9 @@ if "p2p_labeldp.engines.processes.zygote" in sys.orig_argv:
 
 
 @pytest.fixture
-def study(study_of):
-    study = study_of(sizes=(PEERS,), quorum=PEERS, tolerated_loss=0.5, minimum_size=PEERS - 1)
-    return dataclasses.replace(study, simulated_clock=True)
+def local(study_of):
+    local = study_of(sizes=(PEERS,), quorum=PEERS, tolerated_loss=0.5, minimum_size=PEERS - 1)
+    return dataclasses.replace(local, simulated_clock=True)
 
 
 @pytest.fixture
@@ -57,10 +57,10 @@ def inject(monkeypatch, tmp_path):
     return write
 
 
-def play(study, fault=lambda: None):
+def play(local, fault=lambda: None):
     """Calls ``fault`` in the launcher at the first label request."""
     faults = [fault]
-    return launcher.play(study, on_fact=lambda event: faults.pop()() if faults and isinstance(event, Asked) else None)
+    return launcher.play(local, on_fact=lambda event: faults.pop()() if faults and isinstance(event, Asked) else None)
 
 
 def outcomes(played):
@@ -83,9 +83,9 @@ def assert_one_is_lost(played, caplog, fate):
 def test_a_round_of_days_takes_no_longer_and_equals_the_arrays(study_of, packed):
     """Signatures last for minutes only, so they must follow the simulated time."""
     days = Deadlines(join=16e4, exchange=24e4, closing=32e4, report=40e4)
-    study = study_of(sizes=(PEERS,), deadlines=days, gossip_period=1e4)
-    played = launcher.play(dataclasses.replace(study, simulated_clock=True, peers_per_process=packed))
-    assert events.transcript(played.facts) == on_arrays(study)[0]
+    local = study_of(sizes=(PEERS,), deadlines=days, gossip_period=1e4)
+    played = launcher.play(dataclasses.replace(local, simulated_clock=True, peers_per_process=packed))
+    assert events.transcript(played.facts) == on_arrays(local)[0]
     assert min(event.at for event in played.facts if isinstance(event, Ended)) >= days.closing
     assert sum(played.seconds.values()) < days.join
 
@@ -103,28 +103,28 @@ def test_a_round_of_days_takes_no_longer_and_equals_the_arrays(study_of, packed)
     ids=["killed", "signalled", "stopped", "blocked", "endless loop", "crash before it listens"],
 )
 def test_the_round_goes_on_without_a_dead_or_hung_peer_and_names_it(
-    study, inject, monkeypatch, caplog, fault, event, fate
+    local, inject, monkeypatch, caplog, fault, event, fate
 ):
     if "SIGSTOP" in fault:
         monkeypatch.setattr(local_round_clock, "STOPPED_SECONDS", 0.5)
     if "while" in fault:
         monkeypatch.setattr(process_table, "LOOP_SECONDS", 2.0)
     inject(fault, event=event)
-    assert_one_is_lost(play(study), caplog, fate)
+    assert_one_is_lost(play(local), caplog, fate)
 
 
-def test_without_proc_a_silent_peer_is_killed_after_the_longer_wait(study, inject, monkeypatch, caplog):
+def test_without_proc_a_silent_peer_is_killed_after_the_longer_wait(local, inject, monkeypatch, caplog):
     """The stand-in hides only the state of a stopped process, so that a busy computer cannot cost a second peer."""
     state = local_round_clock._state
     monkeypatch.setattr(local_round_clock, "_state", lambda pid: state(pid).replace("T", ""))
     monkeypatch.setattr(local_round_clock, "UNKNOWN_SECONDS", 5.0)
     inject("os.kill(os.getpid(), signal.SIGSTOP)")
-    assert_one_is_lost(play(study), caplog, "did not respond")
+    assert_one_is_lost(play(local), caplog, "did not respond")
 
 
-def test_only_the_first_traceback_is_printed(study, inject, caplog, capfd):
+def test_only_the_first_traceback_is_printed(local, inject, caplog, capfd):
     inject("1 / 0", event="Listening", peers=range(PEERS))
-    assert outcomes(play(study)) == {Outcome.FAILED: PEERS}
+    assert outcomes(play(local)) == {Outcome.FAILED: PEERS}
     (message,) = caplog.messages
     assert message.startswith("peers 0, 1, 2, 3, 4 and 7 more: the process crashed:\nTraceback")
     assert message.endswith("ZeroDivisionError: division by zero")
@@ -132,7 +132,7 @@ def test_only_the_first_traceback_is_printed(study, inject, caplog, capfd):
 
 
 @pytest.mark.parametrize("groups", [("zygote", "learner"), ("zygote",)])
-def test_nobody_is_killed_while_the_children_are_stopped(study, monkeypatch, groups):
+def test_nobody_is_killed_while_the_children_are_stopped(local, monkeypatch, groups):
     monkeypatch.setattr(local_round_clock, "STOPPED_SECONDS", 0.5)
 
     def stop():
@@ -141,43 +141,43 @@ def test_nobody_is_killed_while_the_children_are_stopped(study, monkeypatch, gro
             os.killpg(group, signal.SIGSTOP)
         threading.Timer(3.0, lambda: [os.killpg(group, signal.SIGCONT) for group in stopped]).start()
 
-    assert events.transcript(play(study, stop).facts) == on_arrays(study)[0]
+    assert events.transcript(play(local, stop).facts) == on_arrays(local)[0]
 
 
-def test_a_launcher_that_was_blocked_for_an_hour_kills_nobody(study, monkeypatch):
+def test_a_launcher_that_was_blocked_for_an_hour_kills_nobody(local, monkeypatch):
     real, skipped = time.monotonic, [0.0]
     monkeypatch.setattr(time, "monotonic", lambda: real() + skipped[-1])
-    assert outcomes(play(study, lambda: skipped.append(3600.0))) == {Outcome.REPORTED: PEERS}
+    assert outcomes(play(local, lambda: skipped.append(3600.0))) == {Outcome.REPORTED: PEERS}
 
 
 @pytest.mark.parametrize("simulated", [True, False])
 @pytest.mark.parametrize(("module", "name"), [("learner", "learner"), ("zygote", "process that starts the peers")])
-def test_a_killed_learner_or_zygote_ends_the_run_in_one_line(study, capfd, module, name, simulated):
+def test_a_killed_learner_or_zygote_ends_the_run_in_one_line(local, capfd, module, name, simulated):
     first = [module]
     with pytest.raises(TransportError, match=f"^the {name} was killed by SIGKILL, perhaps for lack of memory$"):
         launcher.play(
-            dataclasses.replace(study, simulated_clock=simulated),
+            dataclasses.replace(local, simulated_clock=simulated),
             on_fact=lambda _event: first and os.kill(started(first.pop()), signal.SIGKILL),
         )
     assert not capfd.readouterr().err
 
 
-def test_an_error_while_the_peers_get_their_data_ends_the_run(study, monkeypatch):
+def test_an_error_while_the_peers_get_their_data_ends_the_run(local, monkeypatch):
     def full(*_, **__):
         raise OSError(errno.ENOSPC, "No space left on device")
 
     monkeypatch.setattr(batches, "send_batch", full)
     with pytest.raises(TransportError, match=r"could not be handed over: .*No space left"):
-        play(study)
+        play(local)
 
 
-def test_a_round_needs_no_memfd_and_runs_no_file_of_the_working_directory(study, monkeypatch, tmp_path):
+def test_a_round_needs_no_memfd_and_runs_no_file_of_the_working_directory(local, monkeypatch, tmp_path):
     for name in ("random.py", "select.py", "p2p_labeldp.py"):
         (tmp_path / name).write_text("raise SystemExit('this file was run')")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", ["", *sys.path])
     monkeypatch.delattr(os, "memfd_create", raising=False)
-    assert outcomes(play(study)) == {Outcome.REPORTED: PEERS}
+    assert outcomes(play(local)) == {Outcome.REPORTED: PEERS}
 
 
 def test_children_import_the_launchers_package_even_if_another_is_installed(tmp_path):

@@ -51,8 +51,8 @@ def opened(monkeypatch):
 def test_the_round_opens_once_when_the_last_peer_listens(opened):
     one, learner, timers, _ = opened()
     assert timers[0].seconds == START_SECONDS + 3 * START_SECONDS_A_PEER
-    for fact in (Listening(peer=0), Joined(peer=0, cluster=0), Listening(peer=1)):
-        one.hear(fact)
+    for event in (Listening(peer=0), Joined(peer=0, cluster=0), Listening(peer=1)):
+        one.hear(event)
     assert not learner.closed
     one.hear(Listening(peer=2))
     one.hear(Listening(peer=2))

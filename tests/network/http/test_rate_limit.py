@@ -106,11 +106,11 @@ def test_honest_rounds_with_default_phase_lengths_stay_within_the_rates(study_of
     """The number of peers per process does not matter: each peer has its own server and its own key."""
     engine, sizes, star = ROUNDS[which]
     pace = phases(peers=sum(sizes), engine=engine)
-    study = study_of(seed=1, sizes=sizes, deadlines=pace.deadlines(), gossip_period=pace.gossip_period, degree=2)
+    local = study_of(seed=1, sizes=sizes, deadlines=pace.deadlines(), gossip_period=pace.gossip_period, degree=2)
     if star:
-        study.neighbours[:] = [[], *[[0]] * (len(study) - 1)]
-    scene = Scene(study).play()
-    assert len(scene.ends()) == len(study)
+        local.neighbours[:] = [[], *[[0]] * (len(local) - 1)]
+    scene = Scene(local).play()
+    assert len(scene.ends()) == len(local)
     assert refusals(scene) == 0
     low = Rate(per_second=0.2, burst=1.0)
     assert refusals(scene, sender_rate=low) > 0  # control: lower rates would refuse requests

@@ -7,8 +7,9 @@ import pytest
 
 from network.store.stored import ME, OTHER, release
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network import store as stores
-from p2p_labeldp.network.store import Store, open_beside
+from p2p_labeldp.network import key_state
+from p2p_labeldp.network.key_state import open_beside
+from p2p_labeldp.network.store import Store
 
 
 @pytest.fixture
@@ -54,7 +55,7 @@ def test_a_used_key_without_its_state_file_needs_new_state(key):
 def test_without_the_check_of_the_used_file_the_same_start_succeeds(key, monkeypatch):
     use(key)
     lose(key)
-    monkeypatch.setattr(stores, "_state_of", lambda *_: None)
+    monkeypatch.setattr(key_state, "_state_of", lambda *_: None)
     assert use(key) is None
 
 

@@ -41,16 +41,16 @@ ENDED = EndedIn(peer=ME, at=8.0, outcome=Outcome.REPORTED, round_id=A, receipt=b
 
 def test_the_log_is_read_as_it_was_written_and_in_order(open_store):
     one = open_store()
-    for fact in ROUND:
-        one(fact)
+    for event in ROUND:
+        one(event)
     one.close()
     assert open_store().facts() == ROUND
 
 
 def test_the_end_of_a_round_erases_all_but_outcome_and_receipt_from_the_file(open_store, tmp_path):
     one = open_store()
-    for fact in ROUND:
-        one(fact)
+    for event in ROUND:
+        one(event)
 
     def content():
         return b"".join(file.read_bytes() for file in sorted(tmp_path.iterdir()))
@@ -64,16 +64,16 @@ def test_the_end_of_a_round_erases_all_but_outcome_and_receipt_from_the_file(ope
 
 def test_a_new_round_replaces_the_last_one(open_store):
     one = open_store()
-    for fact in (*ROUND, ENDED, joined(B)):
-        one(fact)
+    for event in (*ROUND, ENDED, joined(B)):
+        one(event)
     assert one.facts() == [joined(B)]
 
 
 def test_a_new_address_in_the_same_round_keeps_the_log(open_store):
     one = open_store()
     moved = joined(host="elsewhere", sequence=8)
-    for fact in (*ROUND, moved):
-        one(fact)
+    for event in (*ROUND, moved):
+        one(event)
     assert one.facts() == [*ROUND, moved]
 
 
@@ -116,7 +116,7 @@ def test_a_learner_keeps_the_last_checkpoint_and_erases_the_run_key_after_the_ru
         Checkpoint(peer="learner", opening=b"\3", cohorts=(1, 1, 1), participations={"0": 3}),
     ]
     one(RunClosed(peer="learner", manifest=b"manifest"))
-    assert [type(fact) for fact in one.facts()] == [Checkpoint, RunClosed]
+    assert [type(event) for event in one.facts()] == [Checkpoint, RunClosed]
     one.close()
     assert b"\7" * 32 not in one.path.read_bytes()
 

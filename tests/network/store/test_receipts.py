@@ -18,14 +18,14 @@ def ended(outcome=Outcome.REPORTED, receipt=b"receipt", round_id=A):
 @pytest.mark.parametrize("running", [True, False])
 def test_the_receipt_of_the_last_round_can_be_read_while_the_peer_runs(open_store, running):
     kept = open_store()
-    for fact in (
+    for event in (
         joined(round_id=B),
         release(round_id=B, flip=0.3),
         joined(round_id=A),
         release(label_id="other"),
         ended(),
     ):
-        kept(fact)
+        kept(event)
     if not running:
         kept.close()
     before = kept.path.read_bytes()

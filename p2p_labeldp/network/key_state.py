@@ -1,0 +1,82 @@
+"""Opens the state file that belongs to a key, and notices a key that has lost it.
+
+Before its first round a peer writes ``KEY.used`` next to its key file, with its id and the random id of its state file.
+Later starts need the same state file, unless the user declares it lost. This detects a state file that was deleted,
+moved or replaced. It does not detect a key that was copied without ``KEY.used``, a deletion of both files, or an older
+copy of the same state file. In these cases the peer derives its random choices from the key's secret again: it repeats
+its flip only at the same flip probability, and its choice of member only in the same round and roster. Otherwise it
+releases its label a second time.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from p2p_labeldp import durable_files
+from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.network.store import Store
+
+STATE_SUFFIX, USED_SUFFIX = ".state", ".used"
+
+
+def open_beside(
+    key: Path,
+    *,
+    peer_id: str,
+    state: Path | None = None,
+    used: Path | None = None,
+    new_state: bool = False,
+    another_roster: bool = False,
+    label_budget: float | None = None,
+) -> Store:
+    """Opens the state file that belongs to a key file. The key's first use creates it. Other arguments go to ``Store``.
+
+    Args:
+        state: The state file. Default: ``KEY.state``.
+        used: File that records which state file belongs to the key. Default: ``KEY.used``.
+        new_state: Accept another or a new state file, because the key's own is lost.
+
+    Raises:
+        ConfigurationError: The key was used with another state file.
+    """
+    path = state or Path(f"{key}{STATE_SUFFIX}")
+    mark = used or Path(f"{key}{USED_SUFFIX}")
+    known = _state_of(mark, peer_id)
+    remedy = "if it is lost, --new-state creates a new one, and the label can then be released a second time"
+    if known is not None and not path.exists() and not new_state:
+        raise ConfigurationError(f"{str(path)!r} is missing, but the key was used before; {remedy}", field="--state")
+    store = Store(path, peer_id=peer_id, another_roster=another_roster, label_budget=label_budget)
+    try:
+        if known != store.state_id:
+            if known is not None and not new_state:
+                raise ConfigurationError(
+                    f"{str(path)!r} is not the state file that this key was used with; {remedy}", field="--state"
+                )
+            _mark(mark, peer_id, store.state_id)
+    except BaseException:
+        store.close()
+        raise
+    return store
+
+
+def _state_of(mark: Path, peer_id: str) -> str | None:
+    try:
+        content = json.loads(mark.read_text(encoding="ascii"))
+        owner, state_id = content["peer"], content["state"]
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, KeyError, TypeError) as exc:
+        raise ConfigurationError(
+            f"{str(mark)!r} can't be read; it records which state file belongs to the key", field="--key"
+        ) from exc
+    if owner != peer_id:
+        raise ConfigurationError(f"{str(mark)!r} belongs to another key", field="--key")
+    return str(state_id)
+
+
+def _mark(mark: Path, peer_id: str, state_id: str) -> None:
+    try:
+        durable_files.replace(mark, json.dumps({"peer": peer_id, "state": state_id}).encode() + b"\n")
+    except OSError as exc:
+        raise ConfigurationError(f"{exc}; it has to record which state file belongs to the key", field="--key") from exc
