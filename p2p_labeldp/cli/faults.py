@@ -64,6 +64,7 @@ def command(
 
     from p2p_labeldp.cli.output import progress
     from p2p_labeldp.engines.fault_simulation import presets, search
+    from p2p_labeldp.engines.fault_simulation.scenario import with_all_outcomes
     from p2p_labeldp.randomness import MAX_SEED
 
     if not 0 <= seed <= MAX_SEED + 1 - scenarios:
@@ -89,6 +90,7 @@ def command(
             found = search.search(seed, faults, scenarios, dask=dask, **kind)
         record = {**msgspec.to_builtins(found), "failed": found.failed}
         lines, broken = _summary(found, **kind), found.failed
+    record["outcomes"] = with_all_outcomes(record["outcomes"])
     typer.echo(msgspec.json.encode(record).decode() if as_json else "\n".join(lines))
     return BROKEN if broken else 0
 

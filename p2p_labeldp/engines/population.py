@@ -201,12 +201,13 @@ def flip_and_select(
         flips, choices = words(part)
         flipped[..., part] = randomized_response.flip_all(labels[..., part], flips, threshold, num_classes)
         chosen[part] = resampling.mate_indices(choices, size) if exchange == "resample" else choices
-    members = (
-        chosen.view(np.int64) if exchange == "resample" else chosen.reshape(-1, size).argsort(kind="stable").ravel()
-    )
+    if exchange == "resample":
+        selected = chosen.view(np.int64)
+    else:
+        selected = chosen.reshape(-1, size).argsort(kind="stable").ravel()
     if peers > size:
-        members += _first_members(peers, size)
-    return flipped, members, flipped.take(members, axis=-1)
+        selected += _first_members(peers, size)
+    return flipped, selected, flipped.take(selected, axis=-1)
 
 
 @lru_cache(maxsize=1)

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from p2p_labeldp.cli import main
+from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol import report
 
 
@@ -23,6 +24,15 @@ def test_same_seed_gives_the_same_trace(capsys):
     assert record["shrunk"] is None
     assert json.loads(faults(capsys, "--seed", "7", "--json")[1])["trace_hash"] == record["trace_hash"]
     assert json.loads(faults(capsys, "--seed", "8", "--json")[1])["trace_hash"] != record["trace_hash"]
+
+
+@pytest.mark.parametrize("scenarios", ["1", "2"])
+def test_json_counts_every_outcome_and_the_text_only_those_that_occurred(capsys, scenarios):
+    asked = "--faults", "none", "--scenarios", scenarios
+    outcomes = json.loads(faults(capsys, *asked, "--json")[1])["outcomes"]
+    assert outcomes.keys() >= {*Outcome, *(f"abstained ({reason})" for reason in Reason)}
+    assert [name for name, count in outcomes.items() if count] == ["reported"]
+    assert faults(capsys, *asked)[1].count("\noutcome ") == 1
 
 
 def test_the_former_name_of_the_command_gives_the_same_output(capsys):

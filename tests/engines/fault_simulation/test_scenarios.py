@@ -45,9 +45,9 @@ def test_the_scenarios_have_all_outcomes_and_enough_reports(hostile):
 
 
 @pytest.mark.parametrize("preset", presets.PRESETS)
-@pytest.mark.parametrize(("first", "early"), [(1000, False), (1010, True)])
-def test_each_preset_violates_no_invariant(preset, first, early):
-    found = search.search(first, preset, 10, early_endings=early)
+@pytest.mark.parametrize("early", [False, True])
+def test_each_preset_violates_no_invariant(preset, early):
+    found = search.search(1000, preset, 20, early_endings=early)
     assert found.failures == []
     assert preset != "none" or set(found.outcomes) == {"reported"}
 
@@ -69,7 +69,7 @@ def test_selected_members_are_uniform_over_all_scenarios_and_a_biased_choice_is_
     assert hostile.mates_drawn > 1000
     assert hostile.mate_p_value > MATE_FAILURE
     mate_is_never_oneself(monkeypatch)
-    found = search.search(0, "none", 30)
+    found = search.search(0, "none", 100)
     assert found.failures == []
     assert found.mate_p_value < MATE_FAILURE
     assert found.failed
