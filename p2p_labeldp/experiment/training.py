@@ -99,9 +99,8 @@ def accuracy_of(prepared: PreparedRun, model: Any) -> Accuracy:
     held_out = len(prepared.split.test_labels)
     private = held_out_accuracy(prepared, model) if held_out and model is not None else None
     # A result without a seed can be shared, so it must not use peers' true labels.
-    non_private, majority = (
-        baseline_accuracies(prepared) if held_out and prepared.study.seed is not None else (None, None)
-    )
+    with_baselines = held_out > 0 and prepared.study.seed is not None
+    non_private, majority = baseline_accuracies(prepared) if with_baselines else (None, None)
     return Accuracy(private=private, non_private=non_private, majority=majority, held_out=held_out)
 
 
@@ -115,10 +114,7 @@ def baseline_accuracies(prepared: PreparedRun) -> tuple[float, float]:
 def non_private_model(prepared: PreparedRun) -> Any:
     """Returns the model that is fitted in the same way to the true labels."""
     split = prepared.split
-    labels = split.train_labels.astype(np.int64)
-    true = NoisyReports(
-        peers=range(len(labels)), clusters=prepared.clusters, features=split.train_features, labels=labels
-    )
+    true = prepared.reported(split.train_labels.astype(np.int64))
     return fit(replace(prepared, mechanism=NoPrivacy(num_classes=len(split.label_space))), true)
 
 
@@ -130,7 +126,7 @@ def held_out_verdict(
     if model is None or not len(split.test_labels):
         return None
     return verdict_of(
-        _predicted(model, split.test_features),
+        erm.predictions(model, split.test_features),
         split.test_labels,
         label_space=split.label_space,
         commonest=commonest_class(noisy.labels, noisy.clusters, flips, len(split.label_space)),
@@ -161,10 +157,3 @@ def scores(model: Any, features: npt.NDArray[np.float64], case: int = 1) -> npt.
             found = model.predict_proba(features)  # one column if all reports had the same label
             return np.asarray(np.nan_to_num(found[:, case if found.shape[1] == 2 else 0]))
         return np.asarray(model.decision_function(features) * (2 * case - 1))
-
-
-def _predicted(model: Any, features: npt.NDArray[np.float64]) -> npt.NDArray[np.integer[Any]]:
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        found: npt.NDArray[np.integer[Any]] = model.predict(features)
-    return found

@@ -96,11 +96,16 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
     return make_pipeline(scaler, model)
 
 
-def accuracy(model: Any, features: npt.NDArray[np.float64], labels: Labels) -> float:
-    """Returns the share of rows whose label the model predicts."""
+def predictions(model: Any, features: npt.NDArray[np.float64]) -> Labels:
+    """Returns the class that the model predicts for each row."""
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
-        return float(np.mean(model.predict(features) == labels))
+        return np.asarray(model.predict(features))
+
+
+def accuracy(model: Any, features: npt.NDArray[np.float64], labels: Labels) -> float:
+    """Returns the share of rows whose label the model predicts."""
+    return float(np.mean(predictions(model, features) == labels))
 
 
 def l2_penalty(c: float) -> dict[str, Any]:

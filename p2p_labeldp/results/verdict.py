@@ -104,7 +104,8 @@ def verdict_of(
     compared = f"{hits} of {total} held-out rows are right; {other} gets {baseline}"
     if missed := [repr(names[i]) for i in np.flatnonzero((rows > 0) & (correct == 0))]:
         compared += f"; the model finds no row of {', '.join(missed)}"
-    if skill <= margin if risk is None else risk.auc.low <= 0.5:
+    like_guessing = skill <= margin if risk is None else risk.auc.low <= 0.5
+    if like_guessing:
         usefulness, reason = Usefulness.NONE, f"no better than {other}, as far as {total} held-out rows show"
     elif risk is not None:
         usefulness, reason = _by_ranking(risk, names, rows)
@@ -172,16 +173,10 @@ def mechanisms_by_trust() -> list[str]:
 
 
 def commonest_class(labels: Labels, clusters: Labels, flips: Mapping[int, float], num_classes: int) -> int:
-    """Estimates the most frequent true class from noisy labels, without bias.
+    """Estimates the most frequent true class from noisy labels and their clusters, without bias.
 
-    A cluster has n reports and flip probability f, and q = f/(K-1). If n_k of its members have class k, the expected
-    number of reports with it is n q + (1 - f - q) n_k.
-
-    Args:
-        labels: Reported classes, shape (m,).
-        clusters: Cluster of each report, shape (m,).
-        flips: Flip probability of each cluster; a missing cluster counts as 0.
-        num_classes: Number of classes, K.
+    A cluster has n reports and the flip probability f in ``flips``, or else 0; q = f/(K-1). If n_k of its members have
+    class k, the expected number of reports with it is n q + (1 - f - q) n_k.
     """
     members = np.zeros(num_classes)
     ids, place = np.unique(clusters, return_inverse=True)
