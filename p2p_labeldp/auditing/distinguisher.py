@@ -25,7 +25,7 @@ from enum import StrEnum
 import numpy as np
 
 from p2p_labeldp.auditing import ranges
-from p2p_labeldp.auditing.lower_bound import clopper_pearson_high, clopper_pearson_low
+from p2p_labeldp.auditing.lower_bound import log_ratios
 from p2p_labeldp.auditing.observations import Array as Counts
 from p2p_labeldp.auditing.observations import Reals
 from p2p_labeldp.errors import check_integer
@@ -159,9 +159,7 @@ def best_event(
     events = []
     for side in Direction if direction is None else (direction,):
         p, q = _tails(low, high, side)
-        numerator = np.maximum(clopper_pearson_low(trials * p, trials, alpha) - delta, 0.0)
-        with np.errstate(divide="ignore"):
-            expected = np.log(numerator) - np.log(clopper_pearson_high(trials * q, trials, alpha))
+        expected = log_ratios(trials * p, trials * q, trials=trials, delta=delta, alpha=alpha)
         # If all expected bounds are 0, choose the event with the largest expected excess.
         t = int(np.argmax(expected) if expected.max() > 0 else np.argmax(p - q))
         events.append(_event(ones, side, t, p, q, expected))

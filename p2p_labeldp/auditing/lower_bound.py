@@ -45,6 +45,12 @@ def clopper_pearson_high(successes: Any, trials: int, alpha: float) -> Reals:
     return np.asarray(np.where(x >= trials, 1.0, ends))
 
 
+def log_ratios(hits: Any, hits_neighbour: Any, *, trials: int, delta: float, alpha: float) -> Reals:
+    """Returns the bound on epsilon of each event, to choose one. It is very negative if the event proves nothing."""
+    low = np.maximum(clopper_pearson_low(hits, trials, alpha) - delta, 1e-300)
+    return np.asarray(np.log(low) - np.log(clopper_pearson_high(hits_neighbour, trials, alpha)))
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Tally:
     """How often an event, chosen in advance, occurred on each of two neighbouring data sets.

@@ -15,15 +15,7 @@ from typing import Protocol, runtime_checkable
 import numpy as np
 
 from p2p_labeldp.auditing import ranges
-from p2p_labeldp.auditing.lower_bound import (
-    CONFIDENCE,
-    LowerBound,
-    Tally,
-    clopper_pearson_high,
-    clopper_pearson_low,
-    lower_bound,
-    union_bound_alpha,
-)
+from p2p_labeldp.auditing.lower_bound import CONFIDENCE, LowerBound, Tally, log_ratios, lower_bound, union_bound_alpha
 from p2p_labeldp.auditing.observations import Array, OnesSample, Rounds
 from p2p_labeldp.errors import ConfigurationError, check_integer
 from p2p_labeldp.mechanisms.interface import LabelMechanism
@@ -185,9 +177,7 @@ def _split_tally(name: str, favoured: Array, other: Array, delta: float, alpha: 
     p = np.bincount(favoured[:half], minlength=outcomes)
     q = np.bincount(other[:half], minlength=outcomes)
     order = np.argsort(-(p + 0.5) / (q + 0.5), kind="stable")  # outcomes that never occurred are in the middle
-    hits, hits_other = np.cumsum(p[order]), np.cumsum(q[order])
-    low = np.maximum(clopper_pearson_low(hits, half, alpha) - delta, 1e-300)
-    best = int(np.argmax(np.log(low) - np.log(clopper_pearson_high(hits_other, half, alpha))))
+    best = int(np.argmax(log_ratios(np.cumsum(p[order]), np.cumsum(q[order]), trials=half, delta=delta, alpha=alpha)))
     event = np.zeros(outcomes, dtype=bool)
     event[order[: best + 1]] = True
     return Tally(

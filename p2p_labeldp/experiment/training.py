@@ -81,8 +81,7 @@ def _label_sums(noisy: NoisyReports, mechanism: object) -> LabelSums | None:
         flips = np.array([noisy.flips[cluster] for cluster in noisy.clusters.tolist()])
         return LabelSums.of_reports(noisy.clusters, noisy.labels, flips)
     if isinstance(mechanism, UniformRR | NoPrivacy):
-        flip = mechanism.flip_probability if isinstance(mechanism, UniformRR) else 0.0
-        return LabelSums.of_reports(np.arange(len(noisy.labels)), noisy.labels, flip)
+        return LabelSums.of_reports(np.arange(len(noisy.labels)), noisy.labels, mechanism.flip_probability)
     if isinstance(mechanism, MaskedCounts) and noisy.counts is not None:
         # The shares of the honest members add up to discrete Laplace noise, and the others add theirs too.
         laplace = 2 * math.exp(-mechanism.epsilon) / math.expm1(-mechanism.epsilon) ** 2

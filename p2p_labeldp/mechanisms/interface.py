@@ -95,6 +95,11 @@ class LabelMechanism(Protocol):
         ...
 
 
+def summary_of(mechanism: LabelMechanism, **parameters: Any) -> dict[str, Any]:
+    """Returns a mechanism's guarantee and number of classes, followed by its own ``parameters``."""
+    return {"epsilon": mechanism.epsilon, "delta": 0.0, "num_classes": mechanism.num_classes, **parameters}
+
+
 def members_of(labels: Labels, clusters: Labels, *, num_classes: int, count: int) -> Iterator[Members]:
     """Checks labels and clusters, and returns the indices of each cluster's members in ascending order."""
     for name, values, bound in (("labels", labels, num_classes), ("clusters", clusters, count)):

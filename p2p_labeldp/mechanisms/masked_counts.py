@@ -26,7 +26,7 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms import discrete_laplace
-from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
+from p2p_labeldp.mechanisms.interface import Labels, Released, members_of, summary_of
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.mechanisms.noise_shares import MAX_SCALE, WORDS_AT_ONCE, polya
@@ -279,14 +279,12 @@ class MaskedCounts:
 
     def summary(self) -> dict[str, Any]:
         """Returns the guarantee and those parameters that do not depend on the group's size."""
-        return {
-            "epsilon": self.epsilon,
-            "delta": 0.0,
-            "num_classes": self.num_classes,
-            "noise_scale": float(self.noise_scale),
-            "tolerated_loss": self.tolerated_loss,
-            "colluding_share": self.colluding_share,
-        }
+        return summary_of(
+            self,
+            noise_scale=float(self.noise_scale),
+            tolerated_loss=self.tolerated_loss,
+            colluding_share=self.colluding_share,
+        )
 
 
 def drawn_labels(counts: Sequence[int], *, size: int, cluster: int) -> list[int]:

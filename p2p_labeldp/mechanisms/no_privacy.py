@@ -9,7 +9,7 @@ from typing import Any, ClassVar
 
 import numpy as np
 
-from p2p_labeldp.mechanisms.interface import Labels, Released, members_of
+from p2p_labeldp.mechanisms.interface import Labels, Released, members_of, summary_of
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.randomized_response import check_classes
 
@@ -38,7 +38,7 @@ class NoPrivacy:
 
     def summary(self) -> dict[str, Any]:
         """Returns the number of classes, with epsilon infinity and delta 0."""
-        return {"epsilon": self.epsilon, "delta": 0.0, "num_classes": self.num_classes}
+        return summary_of(self)
 
 
 KIND = Kind(

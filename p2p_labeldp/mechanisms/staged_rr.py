@@ -23,11 +23,11 @@ import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError, check_number
 from p2p_labeldp.mechanisms.cluster_rr import NOISE_SHARE, ClusterRR
-from p2p_labeldp.mechanisms.interface import Labels, Released, draw_words, members_of
+from p2p_labeldp.mechanisms.interface import Labels, Released, draw_words, members_of, summary_of
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.mechanisms.rr_with_prior import RRWithPrior
-from p2p_labeldp.mechanisms.uniform_rr import UniformRR, check_level
+from p2p_labeldp.mechanisms.uniform_rr import UniformRR
 
 FIRST_SHARE = 0.5
 """Default share of the members that release their labels in the first of two stages."""
@@ -110,7 +110,6 @@ class TwoStageRR:
     needs_curator: ClassVar[bool] = False  # each peer randomizes its own label, so no other party sees a true label
 
     def __post_init__(self) -> None:
-        check_level(self.epsilon)
         check_number(self.first_share, "first_share", above=0, below=1)
         first = UniformRR.calibrated(num_classes=self.num_classes, epsilon=self.epsilon)
         object.__setattr__(self, "_first", first)
@@ -143,13 +142,7 @@ class TwoStageRR:
 
     def summary(self) -> dict[str, Any]:
         """Returns the parameters of the mechanism."""
-        return {
-            "epsilon": self.epsilon,
-            "delta": 0.0,
-            "num_classes": self.num_classes,
-            "first_share": self.first_share,
-            "redraw_probability": self._first.redraw_probability,
-        }
+        return summary_of(self, first_share=self.first_share, redraw_probability=self._first.redraw_probability)
 
 
 ONE_STAGE = Kind(

@@ -18,7 +18,7 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import check_number
-from p2p_labeldp.mechanisms.interface import Labels, Released, Words, draw_words, members_of
+from p2p_labeldp.mechanisms.interface import Labels, Released, Words, draw_words, members_of, summary_of
 from p2p_labeldp.mechanisms.kinds import Kind
 from p2p_labeldp.mechanisms.log_odds import just_below
 from p2p_labeldp.mechanisms.probability_floor import uniform
@@ -99,14 +99,12 @@ class UniformRR:
 
     def summary(self) -> dict[str, Any]:
         """Returns the guarantee and the parameters, which the command ``account uniform-rr`` prints."""
-        return {
-            "epsilon": self.epsilon,
-            "delta": 0.0,
-            "num_classes": self.num_classes,
-            "redraw_probability": self.redraw_probability,
-            "keep_probability": self.keep_probability,
-            "correction": self.correction,
-        }
+        return summary_of(
+            self,
+            redraw_probability=self.redraw_probability,
+            keep_probability=self.keep_probability,
+            correction=self.correction,
+        )
 
 
 KIND = Kind(
