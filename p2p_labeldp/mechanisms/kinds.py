@@ -40,6 +40,7 @@ class Kind:
         explanation: Plain words about the mechanism, for the report page.
         fits: The trust under which it is the best choice, as a condition; empty if it is never advised.
         by_peers: Whether peers can run it. Otherwise it needs the population engine.
+        masked: Whether peers add up noise shares under masks. Colluding members may then be malicious.
         order: Position in a comparison. Mechanisms without a trusted party come first.
     """
 
@@ -55,6 +56,7 @@ class Kind:
     explanation: str = ""
     fits: str = ""
     by_peers: bool = False
+    masked: bool = False
     order: int = 65
 
     @property
@@ -72,6 +74,11 @@ def table() -> Mapping[str, Kind]:
             if isinstance(kind, Kind) and (kind.key == OWN or found.setdefault(kind.key, kind) is not kind):
                 raise ConfigurationError(f"the key {kind.key!r} is in use; choose another one", field=module.name)
     return MappingProxyType(dict(sorted(found.items(), key=lambda item: item[1].order)))
+
+
+def is_masked(key: str) -> bool:
+    """Returns whether ``key`` is that of a masked sum in the table."""
+    return key in table() and table()[key].masked
 
 
 def named(key: str) -> Kind:

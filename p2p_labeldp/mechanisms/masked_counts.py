@@ -327,5 +327,6 @@ KIND = Kind(
     " a model on these numbers.",
     fits="at most 5 % of the peers help the learner, none falsifies sums, and real peers take part",
     by_peers=True,
+    masked=True,
     order=20,
 )

@@ -103,5 +103,6 @@ KIND = Kind(
     " up these values in such a way that only the sum becomes known: about what is typical of the people with each"
     " label. The learner trains a model on this sum.",
     fits="at most 5 % of the peers help the learner, none falsifies sums, and one computer plays all peers",
+    masked=True,
     order=25,
 )

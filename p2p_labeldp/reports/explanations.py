@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import math
 
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.adversaries import NAMES, name_of
 from p2p_labeldp.results.result import ViewResult
@@ -92,7 +93,7 @@ def guarantee(epsilon: float, delta: float, *, against: str, neighbours: str) ->
 def adversary(view: str, mechanism: str) -> tuple[str, str]:
     """Returns the name of an adversary as a row of a table, and what it sees."""
     name = name_of(view, mechanism)
-    if mechanism.startswith("masked_"):
+    if kinds.is_masked(mechanism):
         return name, SUMMING_LEARNER.get(view, SUMMING_LEARNER["learner+1"])
     if mechanism == "resampling" or not view.startswith("learner"):
         return name, _SEES.get(view, _SEES["learner+1"])

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 
 import msgspec
 
+from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.results.result import ViewResult
 
 LEARNER, SITE, RELAY = "learner", "learner+site", "learner+relay"
@@ -30,7 +31,7 @@ def name_of(view: str, mechanism: str) -> str:
     One view means different adversaries in different mechanisms. ``learner+1`` allows for a malicious member of a
     masked sum. In resampling it does not, because a malicious member can request every label.
     """
-    helpers, masked = view.removeprefix("learner+"), mechanism.startswith("masked_")
+    helpers, masked = view.removeprefix("learner+"), kinds.is_masked(mechanism)
     if helpers == "all" and mechanism != "resampling":
         if masked:
             return "learner and any number of malicious members"

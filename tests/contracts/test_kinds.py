@@ -30,6 +30,7 @@ from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.cluster_rr import ClusterRR
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.mechanisms.uniform_rr import UniformRR
+from p2p_labeldp.reports.explanations import adversary
 from p2p_labeldp.results import central_mechanisms
 
 pytestmark = [
@@ -200,6 +201,13 @@ def test_a_key_can_be_used_only_once(add_file, key):
     add_file(NEW_FILE.replace('"new"', repr(key)))
     with pytest.raises(ConfigurationError, match=f"the key '{key}' is in use"):
         kinds.table()
+
+
+def test_the_table_and_not_the_key_says_who_the_adversaries_are(add_file):
+    add_file(NEW_FILE.replace('"new"', '"masked_x"'))
+    keys = ("masked_x", "uniform_rr", "masked_feature_sums", "masked_counts")
+    new, uniform, sums, counts = (adversary("learner+all", key) for key in keys)
+    assert new == uniform != sums == counts
 
 
 def test_masked_counts_have_a_larger_epsilon_against_all_members():

@@ -61,6 +61,7 @@ def section(run: SavedRun, key: str, bands: Sequence[Band], *, headed: bool) -> 
         accuracies=_accuracies(run.result),
         warnings=result_warnings.due(run.result),
         mechanism=MECHANISMS.get(run.mechanism, ""),
+        masked=kinds.is_masked(run.mechanism),
         # The result of masked feature sums has one (epsilon, delta), which gives only a loose curve.
         profile=privacy_curves.profile(run) if guaranteed and run.mechanism != "masked_feature_sums" else None,
         bands=sorted(bands, key=lambda band: band.cluster_size),
