@@ -1,3 +1,1 @@
 """The Python interface (``simulate``, ``Accountant``, the classifier), and comparisons and measurements."""
-
-from __future__ import annotations

@@ -141,8 +141,7 @@ class LabelDPClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]  
         self.delta_ = released.delta
         self.epsilon_ = released.release.epsilon(LEARNER, self.delta_)
         self.local_epsilon_ = released.release.epsilon(EVERYBODY, 0.0)
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore", ConvergenceWarning)  # noise can stop a solver early
+        with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):  # noise can stop a solver early
             self._fit_inner(X, None if self.estimator is None else frame, released.y)
         return self
 

@@ -76,7 +76,7 @@ def command(
     from p2p_labeldp.network.stop_signals import Stopping
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.protocol.messages import Place
-    from p2p_labeldp.sites import guarantee, invitation, site_state, used_directories
+    from p2p_labeldp.sites import guarantee, invitation, site_state
     from p2p_labeldp.sites.endings import Ending, Exit, counted
     from p2p_labeldp.sites.site import take_part
     from p2p_labeldp.sites.table import read_examples
@@ -97,11 +97,11 @@ def command(
     choices = replace(
         reading.choices(), leave_out=_hidden_rows(leave_out, "--leave-out"), keep=_hidden_rows(keep, "--keep")
     )
-    used = partial(site_state.has_rows, directory) if site_state.is_bound(directory) else None
+    used = partial(site_state.has_rows, directory) if site_state.progress_in(directory).bound else None
     with renaming_field({**data_source.OF_A_TABLE, "data.csv": "TABLE"}):
         examples, notes = read_examples(table, study, choices, used=used)
     if not state:
-        used_directories.refuse_second(directory, invited, site, examples)
+        site_state.refuse_second(directory, invited, site, examples)
     lines.say(f'"{study.title}": {counted(len(examples), "row")} of {table}')
     lines.say(f"Private: {study.label}. Sent to the learner as they are: {', '.join(study.features)}.")
     for sentence in (*guarantee.sentences(invited), *notes):
@@ -110,7 +110,7 @@ def command(
     async def run() -> Ending:
         with site_state.opened(directory, invited, examples) as opened_state, renaming_field({"address": "--listen"}):
             try:
-                used_directories.remember(directory, invited, site)
+                site_state.remember(directory, invited, site)
             except OSError as exc:
                 if not state:
                     lines.say(f"warning: {exc}. If you rename the table, give --state {directory}")

@@ -6,5 +6,3 @@
 - ``kubernetes``: the Kubernetes files
 - ``files``: writes all files, with secrets readable by their owner only
 """
-
-from __future__ import annotations

@@ -204,13 +204,12 @@ def make(
     at_learner = Address(_id(learner_key), learner, LEARNER_PORT)
     keys = [secure().to_hex() for _ in range(peers)]
     # Assigned in turn, so that the peers of a container do not form a cluster.
-    places = [(i % len(hosts), FIRST_PORT + i // len(hosts)) for i in range(peers)]
-    addresses = [Address(_id(key), hosts[shard], port) for key, (shard, port) in zip(keys, places, strict=True)]
+    addresses = [Address(_id(key), hosts[i % len(hosts)], FIRST_PORT + i // len(hosts)) for i, key in enumerate(keys)]
     limits = _limits(chosen, len(parameters.classes))
 
     def member(i: int) -> Member:
         contacts = [str(addresses[j]) for j in local.neighbours[i]]
-        return Member(key=keys[i], port=places[i][1], example=examples[i], contacts=contacts)
+        return Member(key=keys[i], port=addresses[i].port, example=examples[i], contacts=contacts)
 
     shards = tuple(
         Shard(
@@ -218,7 +217,7 @@ def make(
             classes=list(parameters.classes),
             host=host,
             limits=limits,
-            peers=[member(i) for i in range(peers) if places[i][0] == shard],
+            peers=[member(i) for i in range(shard, peers, len(hosts))],
         )
         for shard, host in enumerate(hosts)
     )

@@ -8,6 +8,7 @@ from typing import Any, Self
 
 import numpy as np
 import numpy.typing as npt
+from scipy.special import softmax
 from sklearn.base import BaseEstimator, ClassifierMixin
 from sklearn.exceptions import ConvergenceWarning
 from sklearn.utils.multiclass import check_classification_targets
@@ -108,9 +109,7 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
 
     def predict_proba(self, X: npt.ArrayLike) -> npt.NDArray[np.float64]:  # noqa: N803  scikit-learn's name
         """Returns probabilities of the classes, shape (n, K)."""
-        logits = self._logits(X)
-        powers = np.exp(logits - logits.max(axis=1, keepdims=True))
-        return np.asarray(powers / powers.sum(axis=1, keepdims=True))
+        return np.asarray(softmax(self._logits(X), axis=1))
 
     def predict(self, X: npt.ArrayLike) -> npt.NDArray[Any]:  # noqa: N803  scikit-learn's name
         """Returns the most probable class of each row, shape (n,)."""
@@ -118,13 +117,10 @@ class CorrectedLogisticRegression(ClassifierMixin, BaseEstimator):  # type: igno
         return np.asarray(self.classes_[best])
 
     def _indices(self, noisy: npt.NDArray[Any]) -> npt.NDArray[np.intp]:
-        order = np.argsort(self.classes_)
-        at = np.minimum(np.searchsorted(self.classes_, noisy, sorter=order), len(order) - 1)
-        indices = order[at]
-        if not (self.classes_[indices] == noisy).all():
-            unknown = noisy[self.classes_[indices] != noisy][0]
-            raise ValueError(f"label {np.asarray(unknown).item()!r} is not one of the classes {self.classes_.tolist()}")
-        return indices
+        matches = noisy[:, None] == self.classes_
+        if unknown := noisy[~matches.any(axis=1)].tolist():
+            raise ValueError(f"label {unknown[0]!r} is not one of the classes {self.classes_.tolist()}")
+        return np.asarray(matches.argmax(axis=1))
 
     def _minimise(self, features: npt.NDArray[Any], targets: npt.NDArray[np.float64]) -> Self:
         for name in ("l2", "tol", "max_iter"):

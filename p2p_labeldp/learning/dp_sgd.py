@@ -113,8 +113,6 @@ def residuals(rows: npt.NDArray[np.float64], labels: Labels, weights: Weights) -
 
 def clipped_sum(rows: npt.NDArray[np.float64], labels: Labels, weights: Weights, clip: float) -> Weights:
     """Returns the sum of the rows' gradients, each clipped to norm ``clip``; shape (K, width of a row)."""
-    if not len(rows):
-        return np.zeros_like(weights)
     gaps = residuals(rows, labels, weights)
     norms = np.sqrt(np.einsum("nk,nk->n", gaps, gaps) * np.einsum("nd,nd->n", rows, rows))
     gaps *= np.minimum(1.0, clip / np.maximum(norms, 1e-300))[:, None]

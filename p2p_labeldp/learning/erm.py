@@ -17,10 +17,8 @@ import numpy.typing as npt
 from p2p_labeldp import randomness
 from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.learning.dp_sgd import check_examples
+from p2p_labeldp.learning.dp_sgd import Labels, check_examples
 from p2p_labeldp.randomness import Stream
-
-Labels = npt.NDArray[np.integer[Any]]
 
 CORRECTED = "logistic_regression"
 """The only model that a corrected loss can be fitted with. The others learn the noisy labels themselves."""
@@ -66,8 +64,7 @@ def fit(
         model = DummyClassifier(strategy="most_frequent")
     else:
         model = MODELS[model_name](randomness.generator_seed(seed, Stream.DATA, 2), len(labels))
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
+    with warnings.catch_warnings(action="ignore"):
         return make_pipeline(StandardScaler(), model).fit(features, labels)
 
 
@@ -90,16 +87,14 @@ def fit_targets(features: npt.NDArray[np.float64], targets: npt.NDArray[np.float
     # For two classes scikit-learn penalises one weight vector. The softmax splits it into two halves.
     l2 = (2 if classes == 2 else 1) / (LOGISTIC_C * rows)
     scaler = StandardScaler().fit(features)
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
+    with warnings.catch_warnings(action="ignore"):
         model = CorrectedLogisticRegression(l2=l2).fit_targets(scaler.transform(features), targets)
     return make_pipeline(scaler, model)
 
 
 def predictions(model: Any, features: npt.NDArray[np.float64]) -> Labels:
     """Returns the class that the model predicts for each row."""
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
+    with warnings.catch_warnings(action="ignore"):
         return np.asarray(model.predict(features))
 
 

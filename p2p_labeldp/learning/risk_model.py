@@ -71,8 +71,7 @@ def fit(
         labels: Reported labels, or labels that were drawn from masked sums, shape (n,).
         sums: What the mechanism released about these rows.
     """
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # as in erm.fit
+    with warnings.catch_warnings(action="ignore"):  # as in erm.fit
         if model_name == erm.CORRECTED:
             terms = FunctionTransformer(Terms.of(features), validate=True).fit(features)
             model = RiskModel(make_pipeline(terms, _logistic(terms.transform(features), labels, sums)).steps)

@@ -17,5 +17,3 @@ Parts of several mechanisms:
 - ``noise_grid``: releases real numbers with exact Gaussian noise
 - ``probability_floor``, ``redraw``, ``log_odds``: distributions, channels and rare events
 """
-
-from __future__ import annotations

@@ -7,5 +7,3 @@ http/                    sends messages as signed HTTP requests
 store.py                 state files; key_state.py opens the one of a key
 tls.py, monitoring.py    optional TLS, health checks and metrics
 """
-
-from __future__ import annotations

@@ -7,6 +7,6 @@ send their reports or to repeat the round.
     signed data, no I/O    study, limits, invitation, codes, site_list, roll_call, opening, votes, letters, messages
     network                services (learner and relays), routes (other sites), relay
     office                 office
-    site                   table, site_state, used_directories, site_lobby, site_round, site, endings
+    site                   table, site_state, site_lobby, site_round, site, endings
     learner                lobby, learner_round, learner, result
 """

@@ -14,6 +14,7 @@ import time
 from collections import Counter, defaultdict
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.network.http import HttpServer, Rate
@@ -29,6 +30,8 @@ SITE_RATE = Rate(per_second=200.0, burst=4000.0)  # each of 200 rows sends about
 TOTAL_RATE = Rate(per_second=2000.0, burst=20_000.0)
 NONCES = 1 << 18  # enough for the total rate
 
+letter_server = partial(HttpServer, sender_rate=SITE_RATE, total_rate=TOTAL_RATE, nonce_capacity=NONCES)
+
 
 @dataclass(slots=True)
 class _Mailbox:
@@ -42,14 +45,7 @@ class Relay:
     """Passes encrypted messages between the sites of one study. Start ``server`` to run it."""
 
     def __init__(self, invitation: Invitation, keys: Keys) -> None:
-        self.server = HttpServer(
-            keys.signing_key,
-            self._handle,
-            max_connections=4096,
-            sender_rate=SITE_RATE,
-            total_rate=TOTAL_RATE,
-            nonce_capacity=NONCES,
-        )
+        self.server = letter_server(keys.signing_key, self._handle, max_connections=4096)
         self._sites = SiteList(invitation)
         self._mailboxes: defaultdict[bytes, _Mailbox] = defaultdict(_Mailbox)
         self._waiting: Counter[bytes] = Counter()  # bytes, by sender: one site cannot use up the room of others

@@ -19,7 +19,7 @@ from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS, ClockSkew
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.nonces import NonceCache
 from p2p_labeldp.errors import AuthenticationFailed, PeerUnreachable, RemoteProtocolError, TransportError
-from p2p_labeldp.network.http import HttpClient, HttpServer
+from p2p_labeldp.network.http import HttpClient
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.messages import Place
 from p2p_labeldp.sites import letters, messages, relay
@@ -54,13 +54,7 @@ class Routes:
         client: HttpClient,
         relays: Sequence[ServiceClient],
     ) -> None:
-        self.server = HttpServer(
-            keys.signing_key,
-            lambda _sender, sealed: self.receive(sealed),
-            sender_rate=relay.SITE_RATE,
-            total_rate=relay.TOTAL_RATE,
-            nonce_capacity=relay.NONCES,
-        )
+        self.server = relay.letter_server(keys.signing_key, lambda _sender, sealed: self.receive(sealed))
         self.direct: dict[bytes, Direct] = {}  # result of the last direct call of each site
         self.relay_faults: dict[str, str] = {}
         self._keys = keys

@@ -1,3 +1,1 @@
 """Printing and writing shared by several commands."""
-
-from __future__ import annotations

@@ -8,5 +8,3 @@ scenario_run.py    runs one such round and checks it
 sum_scenario.py    the same for masked counts
 search.py          runs many rounds, and finds out which faults a failing one needs
 """
-
-from __future__ import annotations
