@@ -20,7 +20,7 @@ Between sites, they travel in ``letters``.
 from __future__ import annotations
 
 from functools import cache
-from typing import Annotated, TypeAlias, TypeVar
+from typing import Annotated, Any, TypeAlias, TypeVar
 
 import msgspec
 from msgspec import Meta
@@ -194,11 +194,15 @@ Message: TypeAlias = (
 R = TypeVar("R", bound=Record)
 
 encode = msgspec.msgpack.encode
-_decoder = cache(msgspec.msgpack.Decoder)
 
 
 class Declined(RemoteProtocolError):
     """The other party refused a request with the message ``No``."""
+
+
+@cache
+def _decoder(kind: Any) -> msgspec.msgpack.Decoder[Any]:
+    return msgspec.msgpack.Decoder(kind)
 
 
 def decode(data: bytes) -> Message:
