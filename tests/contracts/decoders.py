@@ -15,6 +15,7 @@ from updates.protocol.little_run import MANIFEST as FEDERATION
 from p2p_labeldp import config, events
 from p2p_labeldp.api.measuring import row
 from p2p_labeldp.crypto.http_signatures import sign_request, sign_response, verify_request, verify_response
+from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.engines import interface
 from p2p_labeldp.engines.processes import supervisor
 from p2p_labeldp.errors import ConfigurationError, LabelDPError, ProtocolError, TransportError
@@ -119,7 +120,7 @@ def open_federated_round(envelope):
 
 
 def open_contribution(plaintext):
-    sealed = ME.seal(ROUND.sealing_public, plaintext, info=federation._info(ROUND_ID, ME.peer_id))
+    sealed = ME.seal(ROUND.sealing_public, plaintext, info=box_info(federation._CONTRIBUTION, ROUND_ID, ME.peer_id))
     return federation.open_contribution(sealed, peer_id=ME.peer_id, dimension=3, round_id=ROUND_ID, keys=ROUND)
 
 
