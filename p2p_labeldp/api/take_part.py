@@ -25,7 +25,7 @@ from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.api.simulation import Simulated, account_of
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.errors import ConfigurationError, check_number
+from p2p_labeldp.errors import ConfigurationError, check_number, refusing_path
 from p2p_labeldp.events import Ended, Event, Guaranteed, Outcome, Reason
 from p2p_labeldp.experiment import deployed_learner, public_round
 from p2p_labeldp.experiment.preparation import PreparedRun
@@ -339,10 +339,8 @@ def _place(listen: str) -> tuple[str, int]:
 
 def _secret(key: Path) -> bytes:
     """Returns the secret in a key file, which is created if it is missing."""
-    try:
+    with refusing_path(key, "written", field="key"):
         if not key.exists():
             key.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             durable_files.create(key, secure().to_hex().encode() + b"\n")
-    except OSError as exc:
-        raise ConfigurationError(f"{str(key)!r} can't be written: {exc.strerror}", field="key") from exc
     return options.keys_of(str(key))[0]

@@ -157,7 +157,7 @@ def _resampling_record(
         "local_epsilon": everyone.epsilon,
         "worst_ones": worst_ones,
         "direction": direction,
-        "profile": [{"epsilon": point, "delta": found} for point, found in _profile(options, points)],
+        "profile": _profile(options, points) if points else [],
         "views": [asdict(guarantee) for guarantee in guarantees],
     }
 
@@ -206,29 +206,19 @@ def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[i
     return loss.worst_ones, loss.direction
 
 
-def _profile(options: dict[str, Any], epsilons: list[float]) -> list[tuple[float, float]]:
-    """Returns the privacy profile against the learner: a pair (epsilon, delta) for each of ``epsilons``."""
-    if not epsilons:
-        return []
-    from p2p_labeldp.accounting import cluster as resampling
-    from p2p_labeldp.accounting import multiclass, shuffle
+def _profile(options: dict[str, Any], epsilons: list[float]) -> list[dict[str, float]]:
+    """Returns the privacy profile against the learner: delta at each of ``epsilons``."""
+    from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 
     if options["fresh"] and options["rounds"] > 1:
         raise UnsupportedComposition("no delta can be computed for an epsilon with --fresh; leave --epsilon out")
-    permuted = options["exchange"] == "permute"
-    cluster = {name: options[name] for name in ("cluster_size", "flip_probability")}
-    if options["num_classes"] > 2:
-        if permuted:
-            members = multiclass.Classes(**cluster, num_classes=options["num_classes"])
-            pair = multiclass.shuffled(members)
-            return [(point, min(pair.delta(point), members.local_delta(point))) for point in epsilons]
-        members = multiclass.Classes(**cluster, num_classes=options["num_classes"], reports=_reports(options))
-        return [(point, multiclass.delta(members, point)) for point in epsilons]
-    if permuted:
-        losses = shuffle.profile(**cluster, epsilons=epsilons)
-    else:
-        losses = resampling.profile(**cluster, epsilons=epsilons, reports=_reports(options))
-    return [(loss.epsilon, loss.delta) for loss in losses]
+    release = LabelRounds(
+        clusters=(Members(size=options["cluster_size"], flip_probability=options["flip_probability"]),),
+        num_classes=options["num_classes"],
+        exchange=options["exchange"],
+        reports=None if options["exchange"] == "permute" else _reports(options),
+    )
+    return [{"epsilon": epsilon, "delta": release.delta("learner", epsilon)} for epsilon in epsilons]
 
 
 def _reports(options: dict[str, Any]) -> int:

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import math
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
+from p2p_labeldp.cli.output.answers import EVERYONE, Json, refuse_given, refusing, state
 from p2p_labeldp.errors import ConfigurationError, check_integer
+
+if TYPE_CHECKING:
+    from p2p_labeldp.mechanisms.masked_counts import Group
 
 UNIFORM_RR_HELP = """UniformRR: K-ary randomized response for each label.
 
@@ -100,7 +103,7 @@ def uniform_rr(
 
     with refusing(redraw_probability="--redraw"):
         if redraw is not None:
-            _check_exclusive("--redraw", {"--epsilon": epsilon})
+            refuse_given({"epsilon": epsilon}, "given together with --redraw; leave one of them out")
             mechanism = UniformRR(num_classes=classes, redraw_probability=redraw)
         else:
             mechanism = UniformRR.calibrated(num_classes=classes, epsilon=_given("--epsilon", epsilon, "--redraw"))
@@ -132,7 +135,8 @@ def cluster_rr(
                 noise_share=NOISE_SHARE if noise_share is None else noise_share,
             )
         else:
-            _check_exclusive("--noise-scale and --redraw", {"--epsilon": epsilon, "--noise-share": noise_share})
+            targets = {"epsilon": epsilon, "noise_share": noise_share}
+            refuse_given(targets, "given together with --noise-scale and --redraw; leave one of them out")
             mechanism = ClusterRR(
                 num_classes=classes,
                 noise_scale=scale_up(_given("--noise-scale", noise_scale, "--epsilon")),
@@ -171,15 +175,8 @@ def masked_counts(
             "epsilon_with_all": against(1),
             "noise_scale": float(mechanism.noise_scale),
             "honest": num_honest,
-            "shares": group.honest,
-            "minimum": group.minimum,
-            "colluders": group.colluders,
-            "quorum": group.quorum,
         }
-        adversaries = _of_sum(group.colluders)
-        if honest is not None:
-            adversaries["epsilon"] += f", if honest members add {honest} of the values"
-        state(record, as_json, adversaries)
+    _state_sum(record, group, as_json, "" if honest is None else f", if honest members add {honest} of the values")
 
 
 def masked_feature_sums(
@@ -204,20 +201,20 @@ def masked_feature_sums(
             "epsilon_with_all": feature_sums.local_epsilon(mechanism),
             "share_variance": mechanism.share_variance,
             "numbers": mechanism.numbers(check_integer(features, "features", least=1)),
-            "shares": group.honest,
-            "minimum": group.minimum,
-            "colluders": group.colluders,
-            "quorum": group.quorum,
         }
-    state(record, as_json, _of_sum(group.colluders))
+    _state_sum(record, group, as_json)
 
 
-def _of_sum(malicious: int) -> dict[str, str]:
-    """Returns the adversary of each epsilon of a masked sum."""
+def _state_sum(record: dict[str, Any], group: Group, as_json: bool, condition: str = "") -> None:
+    """Prints the guarantees of a masked sum, each with its adversary, and the numbers of its group."""
     from p2p_labeldp.reports.explanations import adversary
 
-    views = {"epsilon": f"learner+{malicious}" if malicious else "learner", "epsilon with all": "learner+all"}
-    return {line: f"the {adversary(view, 'masked_counts')[0]}" for line, view in views.items()}
+    tolerated = f"learner+{group.colluders}" if group.colluders else "learner"
+    views = {"epsilon": tolerated, "epsilon with all": "learner+all"}
+    against = {line: f"the {adversary(view, 'masked_counts')[0]}" for line, view in views.items()}
+    against["epsilon"] += condition
+    numbers = {"shares": group.honest, "minimum": group.minimum, "colluders": group.colluders, "quorum": group.quorum}
+    state(record | numbers, as_json, against)
 
 
 def dp_sgd(
@@ -301,9 +298,3 @@ def _given(option: str, value: float | None, instead: str) -> float:
     if value is None:
         raise ConfigurationError(f"missing; give either this option or {instead}", field=option)
     return value
-
-
-def _check_exclusive(option: str, others: dict[str, float | None]) -> None:
-    for other, value in others.items():
-        if value is not None:
-            raise ConfigurationError(f"given together with {option}; leave one of them out", field=other)

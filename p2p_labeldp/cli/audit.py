@@ -74,12 +74,11 @@ def command(
     clock, conditions = _settings(overrides or [])
 
     from p2p_labeldp.api.arguments import check_audited_rounds
-    from p2p_labeldp.engines.processes import check_system
+    from p2p_labeldp.engines.processes import check_engine
 
     with refusing():
         table.check_peers(engine, peers)
-        if table.named(engine).has_processes:
-            check_system()
+        check_engine(engine)
         check_audited_rounds(cluster_size, 2 if trials is None else trials)
 
     from p2p_labeldp.api.audits import audit

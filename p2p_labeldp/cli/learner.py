@@ -90,7 +90,7 @@ def command(
 
         unused = {"manifest": manifest, "set": overrides or None, "operator": serving.operator, "dashboard": dashboard}
         unused |= {**asdict(table), "tls_authority": serving.tls_authority}
-        data_source.refuse_given(unused, "given, but a study does not use it; leave it out")
+        answers.refuse_given(unused, "given, but a study does not use it; leave it out")
         source = None if context is None else context.get_parameter_source("listen")
         at = None if source is not None and source.name == "DEFAULT" else listen
         with statuses.locks_are_faults(exit_status):

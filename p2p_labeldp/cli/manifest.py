@@ -22,7 +22,7 @@ from p2p_labeldp.cli.output import new_file
 from p2p_labeldp.cli.output.answers import printable
 from p2p_labeldp.cli.peer import label_space_of
 from p2p_labeldp.errors import ConfigurationError, cause, check_integer, refusing_path
-from p2p_labeldp.network.options import peer_id
+from p2p_labeldp.network.options import bytes_of, peer_id
 from p2p_labeldp.protocol.messages import MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES
 
 if TYPE_CHECKING:
@@ -266,16 +266,14 @@ def proposal_in(file: str) -> Proposal:
 
 def _secret_in(secret_file: Path) -> bytes:
     try:
-        secret = bytes.fromhex(secret_file.read_text(encoding="ascii").strip())
+        secret = bytes_of(secret_file.read_text(encoding="ascii", errors="replace").strip())
     except OSError as exc:
         raise ConfigurationError(
             f"{str(secret_file)!r} can't be read: {exc.strerror}; each manifest works for only one round, so create a "
             "new manifest",
             field="--manifest",
         ) from exc
-    except ValueError:
-        secret = b""
-    if len(secret) != ROUND_KEY_BYTES:
+    if secret is None:
         raise ConfigurationError(
             f"{str(secret_file)!r} is not a round key; create a new manifest with `p2p-labeldp manifest create`",
             field="--manifest",

@@ -15,7 +15,7 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import EnrolmentKey, Limits, warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
 from p2p_labeldp.data.labels import Example, LabelSpace
-from p2p_labeldp.deployment.shard import read_content
+from p2p_labeldp.deployment.shard import ShardContent, read_content
 from p2p_labeldp.errors import ConfigurationError, check_number, renaming_field
 from p2p_labeldp.network.options import address_of, bind_of, keys_of
 
@@ -224,9 +224,14 @@ def read_example(file: str, label_space: LabelSpace, *, label_id: str) -> Exampl
     ``label_id`` names the example. The path is not used as its name, because one file can have several paths.
     """
     content = read_content(file, field="EXAMPLE")
+    return example_of(content, label_space, label_id=label_id, whose=f"in {file!r}", field="EXAMPLE")
+
+
+def example_of(content: ShardContent, label_space: LabelSpace, *, label_id: str, whose: str, field: str) -> Example:
+    """Returns the example of a file's content. An error says ``whose`` label is wrong, and never the label."""
     if content.label not in label_space.classes:
         raise ConfigurationError(
-            f"the label in {file!r} is not a class of this round; it must be one of {', '.join(label_space.classes)}",
-            field="EXAMPLE",
+            f"the label {whose} is not a class of this round; it must be one of {', '.join(label_space.classes)}",
+            field=field,
         )
     return Example(features=tuple(content.features), label=label_space.classes.index(content.label), label_id=label_id)

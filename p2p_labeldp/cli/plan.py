@@ -62,60 +62,44 @@ def command(
         raise ConfigurationError("give either --cluster-size or --flip")
     if leaving is not None and (flip is not None or tolerated_loss is not None):
         raise ConfigurationError("excludes --flip and --tolerated-loss; leave them out", field="--leaving")
-    with refusing(leaving="--leaving"):
+    if flip is not None and (local_epsilon is not None or colluders or tolerated_loss is not None or classes != 2):
+        raise ConfigurationError(
+            "can be combined only with --epsilon and --delta; leave the others out", field="--flip"
+        )
+
+    from p2p_labeldp.accounting import cluster, targets
+    from p2p_labeldp.accounting.ranges import check_target
+
+    record: dict[str, Any] = {}
+    with refusing("leaving"):
         if flip is not None:
-            if local_epsilon is not None or colluders or tolerated_loss is not None or classes != 2:
-                raise ConfigurationError(
-                    "can be combined only with --epsilon and --delta; leave the others out", field="--flip"
-                )
-            record, at = _size(check_flip(flip), epsilon, delta)
+            size = targets.least_size(flip_probability=check_flip(flip), target_epsilon=epsilon, delta=delta)
+            at = delta_of(size, delta)
+            found = cluster.epsilon(cluster_size=size, flip_probability=flip, delta=at)
+            record = {"cluster_size": size, "epsilon": found, "binding": targets.LEARNER}
         else:
             assert cluster_size is not None
+            size = check_size(cluster_size)
             if leaving is not None:
                 from p2p_labeldp.accounting.leaving import tolerated_loss_for
 
-                tolerated_loss = tolerated_loss_for(check_size(cluster_size), leaving)
-            record, at = _flip(cluster_size, epsilon, local_epsilon, colluders, delta, tolerated_loss, classes)
-            if leaving is not None:
-                record = {"tolerated_loss": tolerated_loss, **record}
-            if (tolerated_loss or 0) > _CHECKED_LOSS:
-                typer.echo(_UNPROVED, err=True)
+                tolerated_loss = tolerated_loss_for(size, leaving)
+                record["tolerated_loss"] = tolerated_loss
+            at = delta_of(size, delta)
+            plan = targets.plan(
+                cluster_size=size,
+                target_epsilon=epsilon,
+                delta=at,
+                local_target=None if local_epsilon is None else check_target(local_epsilon, "--local-epsilon"),
+                colluders=check_colluders(colluders, size),
+                tolerated_loss=tolerated_loss,
+                num_classes=classes,
+            )
+            record |= {"flip": plan.flip_probability, "epsilon": plan.epsilon, "binding": plan.binding}
+            if plan.holding_minimum is not None:
+                record["holding_minimum"] = plan.holding_minimum
+    if (tolerated_loss or 0) > _CHECKED_LOSS:
+        typer.echo(_UNPROVED, err=True)
     from p2p_labeldp.reports.terminal import answers
 
     answer(record, *answers.planned(record, delta=at, colluders=colluders), as_json=as_json)
-
-
-def _flip(
-    size: int,
-    epsilon: float,
-    local_epsilon: float | None,
-    colluders: int,
-    delta: float | None,
-    tolerated_loss: float | None,
-    classes: int,
-) -> tuple[dict[str, Any], float]:
-    from p2p_labeldp.accounting import targets
-    from p2p_labeldp.accounting.ranges import check_target
-
-    plan = targets.plan(
-        cluster_size=check_size(size),
-        target_epsilon=epsilon,
-        delta=delta_of(size, delta),
-        local_target=None if local_epsilon is None else check_target(local_epsilon, "--local-epsilon"),
-        colluders=check_colluders(colluders, size),
-        tolerated_loss=tolerated_loss,
-        num_classes=classes,
-    )
-    record = {"flip": plan.flip_probability, "epsilon": plan.epsilon, "binding": plan.binding}
-    if plan.holding_minimum is not None:
-        record["holding_minimum"] = plan.holding_minimum
-    return record, plan.delta
-
-
-def _size(flip: float, epsilon: float, delta: float | None) -> tuple[dict[str, Any], float]:
-    from p2p_labeldp.accounting import cluster, targets
-
-    size = targets.least_size(flip_probability=flip, target_epsilon=epsilon, delta=delta)
-    at = delta_of(size, delta)
-    found = cluster.epsilon(cluster_size=size, flip_probability=flip, delta=at)
-    return {"cluster_size": size, "epsilon": found, "binding": targets.LEARNER}, at

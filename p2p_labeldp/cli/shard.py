@@ -12,11 +12,11 @@ from p2p_labeldp.cli.options import exit_status as statuses
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
-from p2p_labeldp.data.labels import Example, LabelSpace
+from p2p_labeldp.data.labels import LabelSpace
 from p2p_labeldp.deployment.shard import Member, Shard, read
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Ended, Outcome
-from p2p_labeldp.network.options import SECRET_BYTES, address_of, bind_of, policy_of
+from p2p_labeldp.network.options import address_of, bind_of, bytes_of, policy_of
 
 if TYPE_CHECKING:
     from p2p_labeldp.network.peer_setup import PeerSetup
@@ -87,23 +87,21 @@ def command(
 def _party(
     shard: Shard, member: Member, state: Path, *, policy: Policy, bind: str | None
 ) -> AbstractContextManager[PeerSetup]:
+    from p2p_labeldp.cli.peer import example_of
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.network import deployed_peers
     from p2p_labeldp.protocol.address import parse_place
     from p2p_labeldp.randomness import Secret
 
     label_space = LabelSpace(classes=tuple(shard.classes))
-    if member.example.label not in label_space.classes:
-        raise ConfigurationError(
-            f"the label of a peer is not a class of this round; it must be one of {', '.join(label_space.classes)}",
-            field="FILE",
-        )
-    place, secret = parse_place(f"{shard.host}:{member.port}", field="FILE"), _secret(member.key)
+    example = example_of(member.example, label_space, label_id=member.label_id, whose="of a peer", field="FILE")
+    place, secret = parse_place(f"{shard.host}:{member.port}", field="FILE"), bytes_of(member.key)
+    if secret is None:
+        raise ConfigurationError("the key of a peer is invalid; 64 hexadecimal digits are needed", field="FILE")
     with refusing_path(state, "written to", field="--state"):
         state.mkdir(parents=True, exist_ok=True)
-    label = label_space.classes.index(member.example.label)
     return deployed_peers.opened(
-        Example(features=tuple(member.example.features), label=label, label_id=member.label_id),
+        example,
         label_space,
         secret=secret,
         key=state / Keys(Secret(secret).identity()).peer_id.hex(),
@@ -113,13 +111,3 @@ def _party(
         policy=policy,
         bind=bind,
     )
-
-
-def _secret(text: str) -> bytes:
-    try:
-        secret = bytes.fromhex(text)
-    except ValueError:
-        secret = b""
-    if len(secret) != SECRET_BYTES:
-        raise ConfigurationError("the key of a peer is invalid; 64 hexadecimal digits are needed", field="FILE")
-    return secret

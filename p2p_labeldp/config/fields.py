@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import reprlib
 import typing
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, ClassVar, Protocol
 
@@ -165,6 +166,14 @@ def fields(section: type[Section]) -> dict[str, Field]:
             base, rule = typing.get_args(hint)
             by_name[name] = Field(rule=rule, section=None, optional=type(None) in typing.get_args(base))
     return by_name
+
+
+def walk(section: type[Section], path: str = "") -> Iterator[tuple[str, Field]]:
+    """Yields each field of a section, and of the sections in it, with its dotted name."""
+    for name, field in fields(section).items():
+        yield dotted(path, name), field
+        if field.section is not None:
+            yield from walk(field.section, dotted(path, name))
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import typing
-from typing import Annotated, ClassVar, Literal, TypeAlias
+from typing import Annotated, Literal, TypeAlias
 
 from p2p_labeldp.config.fields import OneOf, Real, Section, Text, Truth, Whole
 
@@ -15,8 +15,6 @@ class Updates(Section, frozen=True, kw_only=True):
 
     N is the number of peers in the data. Each peer decides at random in each round whether it takes part.
     """
-
-    PATH: ClassVar[str] = "updates"
 
     model: Annotated[str, Text()] = "logistic_regression"
     """Model to train. Default ``logistic_regression``, the only one that a configuration can name."""

@@ -10,7 +10,7 @@ from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table
-from p2p_labeldp.engines.processes import check_system
+from p2p_labeldp.engines.processes import check_engine as check_engine
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds, no_privacy, randomized_response
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -20,13 +20,6 @@ from p2p_labeldp.results import central_mechanisms
 ENGINES = table.ENGINES
 MAX_PROCESSES = 1500
 """Largest number of peer processes for a user's table. Their round takes a few minutes on two cores."""
-
-
-def check_engine(engine: str) -> str:
-    """Returns ``engine`` if there is one of that name, and this system can run it."""
-    if table.named(engine).has_processes:
-        check_system()
-    return engine
 
 
 def with_kind(config: Config, kind: Kind | None) -> Config:

@@ -57,7 +57,7 @@ def opened(
     kept = key_state.open_beside(
         key,
         peer_id=keys.peer_id.hex(),
-        state=None if state is None else Path(state),
+        state=state,
         new_state=new_state,
         another_roster=another_roster,
         label_budget=label_budget,

@@ -24,8 +24,8 @@ def open_beside(
     key: Path,
     *,
     peer_id: str,
-    state: Path | None = None,
-    used: Path | None = None,
+    state: str | Path | None = None,
+    used: str | Path | None = None,
     new_state: bool = False,
     another_roster: bool = False,
     label_budget: float | None = None,
@@ -40,8 +40,8 @@ def open_beside(
     Raises:
         ConfigurationError: The key was used with another state file.
     """
-    path = state or Path(f"{key}{STATE_SUFFIX}")
-    mark = used or Path(f"{key}{USED_SUFFIX}")
+    path = Path(f"{key}{STATE_SUFFIX}" if state is None else state)
+    mark = Path(f"{key}{USED_SUFFIX}" if used is None else used)
     known = _state_of(mark, peer_id)
     remedy = "if it is lost, --new-state creates a new one, and the label can then be released a second time"
     if known is not None and not path.exists() and not new_state:

@@ -25,18 +25,23 @@ _FLAGS = {
 }
 
 
+def bytes_of(text: str) -> bytes | None:
+    """Returns the secret or id that a text of 64 hexadecimal digits stands for; None for any other text."""
+    try:
+        found = bytes.fromhex(text)
+    except ValueError:
+        return None
+    return found if len(found) == SECRET_BYTES else None
+
+
 def keys_of(file: str) -> tuple[bytes, str]:
     """Returns the secret in a key file, and the id (hex) that derives from it."""
     from p2p_labeldp.crypto.keys import Keys
     from p2p_labeldp.randomness import Secret
 
-    try:
-        secret = bytes.fromhex(Path(file).read_text(encoding="ascii").strip())
-    except OSError as exc:
-        raise ConfigurationError(f"{file!r} can't be read: {exc.strerror}", field="--key") from exc
-    except ValueError:
-        secret = b""
-    if len(secret) != SECRET_BYTES:
+    with refusing_path(file, "read", field="--key"):
+        secret = bytes_of(Path(file).read_text(encoding="ascii", errors="replace").strip())
+    if secret is None:
         raise ConfigurationError(f"{file!r} is not a key file; create one with `p2p-labeldp keygen`", field="--key")
     return secret, Keys(Secret(secret).identity()).peer_id.hex()
 
@@ -111,11 +116,8 @@ def bind_of(address: str | None) -> str | None:
 
 def peer_id(text: str, *, field: str) -> bytes:
     """Parses a peer id, or the id in ``id@host:port``."""
-    try:
-        found = bytes.fromhex(text.partition("@")[0])
-    except ValueError:
-        found = b""
-    if len(found) != 32:
+    found = bytes_of(text.partition("@")[0])
+    if found is None:
         raise ConfigurationError(f"{text[:200]!r} given; an id of 64 hexadecimal digits is needed", field=field)
     return found
 

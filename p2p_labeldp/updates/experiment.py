@@ -19,7 +19,7 @@ from p2p_labeldp.data import datasets
 from p2p_labeldp.data.datasets import Split
 from p2p_labeldp.data.datasets.split import majority, require_held_out
 from p2p_labeldp.engines import table
-from p2p_labeldp.engines.processes import check_system
+from p2p_labeldp.engines.processes import check_engine as check_engine
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.events import Event
 from p2p_labeldp.updates import guarantees, masking
@@ -95,13 +95,6 @@ class Prepared:
                 f" {self.config.updates.central_epsilon:g} requires; the result states the actual guarantee"
             )
         return found
-
-
-def check_engine(engine: str) -> str:
-    """Returns ``engine`` if it is one of ``ENGINES``, and this system can run it."""
-    if table.named(engine).has_processes:
-        check_system()
-    return engine
 
 
 def prepare(config: Config, *, engine: str, seed: int, data_directory: str | None = None) -> Prepared:

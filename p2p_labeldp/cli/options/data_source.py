@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.output.answers import options_of, refuse_given
 from p2p_labeldp.config import Config, from_mapping, load
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
 
 DEFAULT = "breast-cancer"
 _READING = ("classes", "leave_out", "keep", "separator", "decimal", "encoding", "read", "sheet")
-OF_A_TABLE = {f"data.{name}": f"--{name.replace('_', '-')}" for name in ("csv", "label", *_READING)}
+OF_A_TABLE = {f"data.{name}": option for name, option in options_of(("csv", "label", *_READING)).items()}
 OF_ROUNDS = {"seed": "--seed", "engine": "--engine"}
 OF_BOTH = {"clusters.count": "--clusters", "mechanism.target_epsilon": "--epsilon"}
 """Option that sets each configuration key or parameter, for error messages."""
@@ -147,23 +148,19 @@ class TableOptions:
         changes += [f"{key}={value}" for key, value in typed.items()]
         if csv is None:
             refuse_given(data, "given without --csv; add --csv FILE")
-            title = configuration or DEFAULT
-            with renaming_field(options):
-                chosen = load(title, changes)
-            seed = 0 if seed is None and chosen.data.csv is None else seed
-            return Subject(
-                title=title, config=chosen, own=False, fixed=True, seed=seed, options=options, changes=changes
-            )
-        if configuration is not None:
+        elif configuration is not None:
             raise ConfigurationError(f"given together with {configuration!r}; leave one of them out", field="--csv")
-        if self.label is None:
+        elif self.label is None:
             raise ConfigurationError(
                 f"missing; name the column whose values are to be protected{_columns_of(csv)}", field="--label"
             )
+        own, title = csv is not None, csv or configuration or DEFAULT
         with renaming_field(options):
-            chosen = from_mapping({"data": {"csv": csv, **data}, "clusters": {"count": 1}}, changes)
-        fixed = any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
-        return Subject(title=csv, config=chosen, own=True, fixed=fixed, seed=seed, options=options, changes=changes)
+            of_table = {"data": {"csv": csv, **data}, "clusters": {"count": 1}}
+            chosen = from_mapping(of_table, changes) if own else load(title, changes)
+        seed = 0 if seed is None and not own and chosen.data.csv is None else seed
+        fixed = not own or any(change.partition("=")[0].strip() == "clusters.count" for change in changes)
+        return Subject(title=title, config=chosen, own=own, fixed=fixed, seed=seed, options=options, changes=changes)
 
     def _given(self) -> dict[str, Any]:
         """Returns the given options that say how the table is read, as the section ``data`` has them."""
@@ -176,13 +173,6 @@ class TableOptions:
 def asked(configuration: str | None, *, seed: int | None, overrides: list[str] | None, **options: Any) -> Subject:
     """Returns the ``subject`` of the ``TableOptions`` that the keywords give."""
     return TableOptions(**options).subject(configuration, seed=seed, overrides=overrides)
-
-
-def refuse_given(options: Mapping[str, Any], message: str) -> None:
-    """Raises ``ConfigurationError`` for the first of these options, by parameter name, that has a value."""
-    for name, value in options.items():
-        if value is not None:
-            raise ConfigurationError(message, field=f"--{name.replace('_', '-')}")
 
 
 def _columns_of(csv: str) -> str:

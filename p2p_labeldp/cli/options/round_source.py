@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated, TypeAlias
 import typer
 
 from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.output.answers import refuse_given
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
@@ -57,7 +58,7 @@ def chosen(
         raise ConfigurationError("missing; name the classes of the peers' labels, such as no,yes", field="--classes")
     if not table:
         unused = replace(options, epsilon=None, clusters=options.clusters if public else None)
-        data_source.refuse_given(asdict(unused), f"given, but {source!r} is not a table; leave it out")
+        refuse_given(asdict(unused), f"given, but {source!r} is not a table; leave it out")
     if not (table or public):
         return options.subject(source, seed=None, overrides=overrides).config
 
@@ -79,10 +80,4 @@ def learner_store(key: str, *, state: str | None, used: str | None, new_state: b
     """Opens the state file of a learner's key."""
     from p2p_labeldp.network import key_state
 
-    return key_state.open_beside(
-        Path(key),
-        peer_id=keys_of(key)[1],
-        state=None if state is None else Path(state),
-        used=None if used is None else Path(used),
-        new_state=new_state,
-    )
+    return key_state.open_beside(Path(key), peer_id=keys_of(key)[1], state=state, used=used, new_state=new_state)

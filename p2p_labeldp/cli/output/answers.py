@@ -28,7 +28,8 @@ Dask = Annotated[
 ]
 
 
-def _options(parameters: Iterable[str]) -> dict[str, str]:
+def options_of(parameters: Iterable[str]) -> dict[str, str]:
+    """Returns the option that has the name of each parameter."""
     return {name: f"--{name.replace('_', '-')}" for name in parameters}
 
 
@@ -41,7 +42,7 @@ OPTIONS = {
     "flip_probability": "--flip",
     "num_classes": "--classes",
     "target_epsilon": "--epsilon",
-    **_options(_SAME_NAME),
+    **options_of(_SAME_NAME),
 }
 """Option that sets each parameter, for error messages."""
 
@@ -59,12 +60,19 @@ def refusing(*same_name: str, **renamed: str) -> Iterator[None]:
     The arguments add to ``OPTIONS``: parameters that have an option of the same name, and those that have another one.
     """
     try:
-        with renaming_field({**OPTIONS, **_options(same_name), **renamed}):
+        with renaming_field({**OPTIONS, **options_of(same_name), **renamed}):
             yield
     except (ClusterTooSmall, UnsupportedComposition) as exc:
         raise ConfigurationError(str(exc)) from exc
     except MemoryError as exc:
         raise ConfigurationError("not enough memory for these numbers; use smaller ones") from exc
+
+
+def refuse_given(options: Mapping[str, Any], message: str) -> None:
+    """Raises ``ConfigurationError`` for the first of these options, by parameter name, that has a value."""
+    for name, option in options_of(options).items():
+        if options[name] is not None:
+            raise ConfigurationError(message, field=option)
 
 
 def delta_of(size: int, delta: float | None) -> float:

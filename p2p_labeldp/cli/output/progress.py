@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import partial
 from typing import IO, TYPE_CHECKING
 
@@ -29,6 +30,7 @@ SECONDS_UNNOTICED, SECONDS_BETWEEN_REMINDERS = 2.0, 10.0
 """Seconds until a long step prints its first progress line, and seconds between its further lines."""
 
 
+@dataclass(kw_only=True, eq=False)
 class ProgressLine:
     """Counts the peers that complete each phase, and prints one line when the phase is over.
 
@@ -39,36 +41,30 @@ class ProgressLine:
         clock: Monotonic clock, in seconds.
     """
 
-    def __init__(
-        self,
-        *,
-        say: Callable[[str], None],
-        update: Callable[[str], None],
-        interval: float,
-        clock: Callable[[], float] = time.monotonic,
-    ) -> None:
-        self._say = say
-        self._update = update
-        self._interval = interval
-        self._clock = clock
+    say: Callable[[str], None]
+    update: Callable[[str], None]
+    interval: float
+    clock: Callable[[], float] = time.monotonic
+
+    def __post_init__(self) -> None:
         self._peers = 0
         self._counts = dict.fromkeys(COUNTED.values(), 0)
         self._waiting: dict[str, float] = {}  # time of the last event of each phase that has no line yet
-        self._updated = clock()
+        self._updated = self.clock()
 
     def playing(self, *, peers: int, clusters: int, engine: str, pace: Pace) -> None:
         """Prints the size of the round that begins."""
         clock = f", with the {pace.clock} clock" if table.named(engine).has_processes else ""
         self._peers = peers
-        self._updated = self._clock()
-        self._say(f"{peers} peers in {clusters} cluster{'' if clusters == 1 else 's'}, on the {engine} engine{clock}")
+        self._updated = self.clock()
+        self.say(f"{peers} peers in {clusters} cluster{'' if clusters == 1 else 's'}, on the {engine} engine{clock}")
 
     def happened(self, fact: Event) -> None:
         """Counts an event, and prints the phases that are over."""
         name = COUNTED.get(type(fact))
         if name is None:
             return
-        now = self._clock()
+        now = self.clock()
         self._counts[name] += 1
         if self._counts[name] == 1 or name in self._waiting:
             self._waiting[name] = now
@@ -80,15 +76,15 @@ class ProgressLine:
                 self._close(phase)
         if complete:
             self._close(name)
-        if complete or now - self._updated >= self._interval:
+        if complete or now - self._updated >= self.interval:
             self._updated = now
-            self._update(self.line())
+            self.update(self.line())
 
     def learning(self) -> None:
         """Prints the phases that some peers never completed, and that training begins."""
         for phase in self._counts:
             self._close(phase)
-        self._say("training on the reports and computing the guarantee")
+        self.say("training on the reports and computing the guarantee")
 
     def line(self) -> str:
         """Returns the progress of the current phase, for example "12 of 20 reported"."""
@@ -97,7 +93,7 @@ class ProgressLine:
 
     def _close(self, phase: str) -> None:
         if self._waiting.pop(phase, None) is not None:
-            self._say(self._count(phase))
+            self.say(self._count(phase))
 
     def _count(self, phase: str) -> str:
         count = self._counts[phase]
