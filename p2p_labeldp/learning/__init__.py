@@ -2,10 +2,12 @@
 
 - ``erm``: any scikit-learn classifier on reported labels
 - ``risk_model``: for two classes, a model whose scores are risks (importing it imports scikit-learn); it uses ``terms``
-  of the features, ``label_sums`` to fit to a mechanism's output, and ``calibration`` for risks and their threshold
+  of the features, ``label_sums`` to fit to a mechanism's output, ``calibration`` for risks, and their ``threshold``
 - ``corrected_loss``: loss that corrects for redrawn labels, and its minimiser
 - ``corrected_logistic``: the same as a scikit-learn classifier (importing it imports scikit-learn)
 - ``from_sums``: logistic regression from noisy sums of features, without labels
 - ``dp_sgd``: private training by a curator, with clipped gradients of random batches
 - ``projected_sgd``: private training in one pass over bounded features, for amplification by iteration
 """
+
+from __future__ import annotations

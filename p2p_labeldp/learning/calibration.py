@@ -1,4 +1,4 @@
-"""Turns the scores of any model for two classes into risks, and chooses the risk above which a row is flagged.
+"""Turns the scores of any model for two classes into risks.
 
 This uses only the mechanism's output and public features, so it costs no privacy.
 """
@@ -12,9 +12,8 @@ from scipy.special import expit
 
 from p2p_labeldp.learning.label_sums import Integers, LabelSums
 from p2p_labeldp.learning.terms import Floats
+from p2p_labeldp.learning.threshold import case_and_threshold
 
-_RARE = 0.2  # estimated share of a class below which a threshold of 1/2 would miss most of its rows
-_SPECIFICITY = 0.9  # share of the other class that is expected to stay below the threshold of a rare class
 _LEAST_SLOPE = 1e-3  # a positive slope keeps the ranks
 _SLOPE_PRIOR, _WIDE_PRIOR = 4.0, 100.0
 """Variances of the slope of a standardised score. Counts of clusters that are nearly pure fit any large slope, so they
@@ -46,7 +45,7 @@ class Calibration:
         if slope < _LEAST_SLOPE:
             intercept, slope = float(sums.fit(np.zeros((len(scores), 1)))[0]), _LEAST_SLOPE
         intercept, slope = intercept - slope * mean / scale, slope / scale
-        case, threshold = _case_and_threshold(cls(intercept=intercept, slope=slope).probabilities(scores))
+        case, threshold = case_and_threshold(cls(intercept=intercept, slope=slope).probabilities(scores))
         return cls(intercept=intercept, slope=slope, case=case, threshold=threshold)
 
     def probabilities(self, scores: Floats) -> Floats:
@@ -56,17 +55,6 @@ class Calibration:
     def predicted(self, probabilities: Floats) -> Integers:
         """Returns the index of the predicted class of each row."""
         return np.where(probabilities[:, self.case] > self.threshold, self.case, 1 - self.case)
-
-
-def _case_and_threshold(probabilities: Floats) -> tuple[int, float]:
-    """Returns the class to flag and its threshold, from calibrated probabilities of the training rows, shape (n, 2)."""
-    case = int(probabilities[:, 0].mean() >= _RARE)
-    risks = np.sort(probabilities[:, case])
-    if risks.mean() >= _RARE:
-        return case, 0.5
-    others = np.cumsum(1 - risks)  # expected number of rows of the other class up to each risk
-    # The margin keeps rows with equal features together, however their scores are rounded.
-    return case, float(risks[np.searchsorted(others, _SPECIFICITY * others[-1])]) * (1 + 1e-9)
 
 
 def score_of_shares(shares: Floats) -> Floats:
