@@ -41,11 +41,6 @@ MODULES = {
     "accounting.tables": "accounting.distributions.reported_ones",
     "accounting.tails": "accounting.distributions.lower_tail",
     "accounting.theorems": "accounting.published_bounds",
-    "api.comparing.interval": "api.comparing.confidence_interval",
-    "api.measuring.kept": "api.measuring.saved_rows",
-    "api.measuring.own_mechanism": "api.own_mechanism",
-    "api.measuring.peer_source": "engines.peer_source",
-    "api.measuring.population_source": "engines.population_source",
     "auditing.checked": "auditing.ranges",
     "auditing.checks": "auditing.hypothesis_tests",
     "auditing.coins": "auditing.shared_randomness",
@@ -68,24 +63,23 @@ MODULES = {
     "cli.tls": "cli.options.serving",
     "clustering": "data.clustering",
     "comparing": "api.comparing",
+    "comparing.interval": "api.comparing.confidence_interval",
+    "comparing.methods": "api.comparing.methods",
+    "comparing.row": "api.comparing.row",
+    "comparing.trials": "api.comparing.trials",
     "config.rules": "config.fields",
     "config.section": "config.fields",
     "crypto.signatures": "crypto.http_signatures",
-    "data.datasets.files": "data.datasets.local_files",
-    "data.datasets.small": "data.datasets.bundled",
-    "data.user_tables.classes": "data.user_tables.label_column",
-    "data.user_tables.columns": "data.user_tables.feature_columns",
-    "data.user_tables.identifiers": "data.user_tables.identifier_columns",
-    "data.user_tables.pitfalls": "data.user_tables.disclosure_warnings",
-    "data.user_tables.reading": "data.user_tables.csv_reader",
     "datasets": "data.datasets",
+    "datasets.catalogue": "data.datasets.catalogue",
+    "datasets.download": "data.datasets.download",
+    "datasets.files": "data.datasets.local_files",
+    "datasets.formats": "data.datasets.formats",
+    "datasets.images": "data.datasets.images",
+    "datasets.small": "data.datasets.bundled",
+    "datasets.split": "data.datasets.split",
     "engine_source": "engines.population_source",
-    "engines.fault_simulation.disk": "engines.fault_simulation.memory_store",
-    "engines.fault_simulation.faults": "engines.faults",
-    "engines.fault_simulation.faulty": "engines.virtual_network",
     "engines.fault_simulation.faulty_network": "engines.virtual_network",
-    "engines.fault_simulation.lies": "engines.fault_simulation.misbehaviour",
-    "engines.fault_simulation.searching": "engines.fault_simulation.search",
     "experiment.deployed": "experiment.deployed_learner",
     "experiment.keeping": "experiment.run_experiment",
     "experiment.learning": "experiment.training",
@@ -96,6 +90,10 @@ MODULES = {
     "experiment.site_reports": "experiment.deployed_result",
     "facts": "events",
     "federated": "updates",
+    "federated.experiment": "updates.experiment",
+    "federated.ledgers": "updates.guarantees",
+    "federated.population": "updates.engines.population",
+    "federated.result": "updates.result",
     "json_text": "results.json_text",
     "keyed_stream": "randomness.keyed_stream",
     "labels": "data.labels",
@@ -104,6 +102,10 @@ MODULES = {
     "learning.models": "updates.models.regression",
     "learning.networks": "updates.models.networks",
     "measuring": "api.measuring",
+    "measuring.kept": "api.measuring.saved_rows",
+    "measuring.one_size": "api.measuring.one_size",
+    "measuring.row": "api.measuring.row",
+    "measuring.sweep": "api.measuring.sweep",
     "mechanisms.binomial_tail": "updates.mechanisms.binomial_tail",
     "mechanisms.cap": "updates.mechanisms.spherical_cap",
     "mechanisms.direction": "updates.mechanisms.direction",
@@ -127,6 +129,12 @@ MODULES = {
     "network.durable_files": "durable_files",
     "network.fact_pipe": "engines.processes.event_pipe",
     "network.federated": "updates.engines",
+    "network.federated.launcher": "updates.engines.launcher",
+    "network.federated.learner": "updates.engines.learner",
+    "network.federated.peers": "updates.engines.peers",
+    "network.federated.study": "updates.engines.interface",
+    "network.federated.virtual": "updates.engines.virtual",
+    "network.federated.zygote": "updates.engines.zygote",
     "network.http.profile": "network.http.conventions",
     "network.http.rates": "network.http.rate_limit",
     "network.http.secured": "network.http.tls_connection",
@@ -148,12 +156,25 @@ MODULES = {
     "network.study": "engines.interface",
     "network.study_party": "engines.processes.single_party",
     "network.swarm": "engines.fault_simulation",
+    "network.swarm.disk": "engines.fault_simulation.memory_store",
+    "network.swarm.faults": "engines.faults",
+    "network.swarm.faulty": "engines.virtual_network",
+    "network.swarm.lies": "engines.fault_simulation.misbehaviour",
+    "network.swarm.presets": "engines.fault_simulation.presets",
+    "network.swarm.scenario": "engines.fault_simulation.scenario",
+    "network.swarm.searching": "engines.fault_simulation.search",
     "network.transport": "protocol.address",
     "network.virtual": "engines.virtual",
     "network.zygote": "engines.processes.zygote",
     "network_source": "engines.peer_source",
     "own_mechanism": "api.own_mechanism",
     "owndata": "data.user_tables",
+    "owndata.classes": "data.user_tables.label_column",
+    "owndata.columns": "data.user_tables.feature_columns",
+    "owndata.identifiers": "data.user_tables.identifier_columns",
+    "owndata.pitfalls": "data.user_tables.disclosure_warnings",
+    "owndata.reading": "data.user_tables.csv_reader",
+    "owndata.table": "data.user_tables.table",
     "population": "engines.population",
     "promise": "results.round_guarantees",
     "protocol.averaging": "updates.protocol.aggregator",
@@ -204,210 +225,200 @@ MODULES = {
     "reports.words": "reports.explanations",
     "results.ordered_views": "results.adversaries",
     "results.site_views": "results.adversaries",
-    "results.statement.accountant": "results.statement.recalculation",
-    "results.statement.checks": "results.statement.check_result",
-    "results.statement.happened": "results.statement.event_summary",
-    "results.statement.kept_files": "results.statement.directory_checks",
-    "results.statement.making": "results.statement.creation",
-    "results.statement.reading": "results.statement.untrusted_files",
-    "results.statement.signed": "results.statement.evidence_checks",
-    "results.statement.verifying": "results.statement.verification",
     "statement": "results.statement",
+    "statement.accountant": "results.statement.recalculation",
+    "statement.checks": "results.statement.check_result",
+    "statement.content": "results.statement.content",
+    "statement.happened": "results.statement.event_summary",
+    "statement.kept_files": "results.statement.directory_checks",
+    "statement.making": "results.statement.creation",
+    "statement.reading": "results.statement.untrusted_files",
+    "statement.signed": "results.statement.evidence_checks",
+    "statement.verifying": "results.statement.verification",
     "studies": "api",
+    "studies.measuring.own_mechanism": "api.own_mechanism",
+    "studies.measuring.peer_source": "engines.peer_source",
+    "studies.measuring.population_source": "engines.population_source",
     "suggestion": "experiment.suggested_clusters",
     "topology": "data.topology",
-    "updates.engines.study": "updates.engines.interface",
-    "updates.ledgers": "updates.guarantees",
-    "updates.population": "updates.engines.population",
 }
-"""Old path of a module: its new path. A package takes its modules along. One that was also renamed is listed under the
-package's new path."""
+"""Old path of a module: its new path, in alphabetical order. A package takes along the modules that are not listed."""
 
 STARTED = {"network.learner_process": "engines.processes.learner"}
 """Maps an old path to the module that ``python -m`` starts, where that differs from the entry in ``MODULES``."""
 
-DEFINITIONS = {
+DEFINITIONS: dict[str, dict[str, str]] = {
     "accounting.planning": {
         "CLOSED": "accounting.two_class_rosters",
         "DIGITS": "accounting.five_digits",
         "TAIL": "accounting.multiclass_rosters",
     },
-    "api": {"ARGUMENTS": "api.arguments"},
-    "api.audits": {"Audited": ":AuditResult"},
     "api.comparing.methods": {
         "CLUSTER_RR": "mechanisms.cluster_rr:KIND",
         "MASKED_COUNTS": "mechanisms.masked_counts:KIND",
         "Method": "mechanisms.kinds:Kind",
-        "NOISY": "mechanisms.kinds",
+        **dict.fromkeys(("NOISY", "ONE_LABEL"), "mechanisms.kinds"),
         "NONE": "mechanisms.no_privacy:KIND",
-        "ONE_LABEL": "mechanisms.kinds",
-        "ONE_STAGE": "mechanisms.staged_rr",
+        **dict.fromkeys(("ONE_STAGE", "TWO_STAGE"), "mechanisms.staged_rr"),
         "RESAMPLING": "mechanisms.resampling:KIND",
-        "TWO_STAGE": "mechanisms.staged_rr",
         "UNIFORM_RR": "mechanisms.uniform_rr:KIND",
     },
-    "api.measuring": {"Kept": ":SavedRows", "Question": ":MeasureSettings"},
-    "api.measuring.one_size": {"Question": ":MeasureSettings"},
-    "api.measuring.saved_rows": {"Kept": ":SavedRows"},
-    "api.notebook": {"Accounted": ":AccountResult", "Measured": ":MeasureResult", "Planned": ":PlanResult"},
-    "auditing": {
-        "Attack": "updates.reconstruction_attack",
-        "Verdict": ":ConformanceVerdict",
-        "attack_dictionary": "updates.reconstruction_attack",
-        "attack_direction": "updates.reconstruction_attack",
-    },
-    "auditing.conformance": {"Verdict": ":ConformanceVerdict"},
-    "auditing.distinguisher": {
-        "binomial_law": ":binomial_distribution",
-        "flipped_law": ":flipped_distribution",
-        "ones_law": ":ones_distribution",
-    },
-    "auditing.hypothesis_tests": {"occupancy_law": ":occupancy_distribution"},
+    "auditing": dict.fromkeys(("Attack", "attack_dictionary", "attack_direction"), "updates.reconstruction_attack"),
     "cli.account_reconstruction": {"MAX_WORK": "updates.attack_summary"},
     "cli.audit": {"MAX_CLUSTER_SIZE": "api.arguments:MAX_AUDITED_SIZE", "MAX_TRIALS": "api.arguments"},
+    "cli.enrol": {"peer_id": "network.options"},
     "cli.measure": {"COLUMNS": "cli.output.measure_tables"},
-    "cli.output.progress": {"Watcher": ":ProgressLine"},
-    "config": {"Deadlines": ":PhaseSeconds", "MechanismKind": "results.central_mechanisms"},
-    "config.sections": {"Deadlines": ":PhaseSeconds", "MechanismKind": "results.central_mechanisms"},
-    "data.datasets.local_files": {"State": ":FileState"},
-    "data.user_tables": {"OwnTable": ":UserTable"},
-    "data.user_tables.column_readings": dict.fromkeys(("NewRows", "TableReading"), "data.user_tables.table_reading"),
+    "cli.peer": {"address_of": "network.options"},
+    "config": {"MechanismKind": "results.central_mechanisms"},
+    "config.sections": {"MechanismKind": "results.central_mechanisms"},
+    "data.user_tables.column_readings": {
+        **dict.fromkeys(("NewRows", "TableReading"), "data.user_tables.table_reading")
+    },
     "data.user_tables.csv_reader": {"FIELD": "data.user_tables.findings", "MAX_BYTES": "data.user_tables.file_kinds"},
     "data.user_tables.feature_columns": {
-        **dict.fromkeys(("MISSING", "is_missing"), "data.user_tables.column_readings"),
         "MAX_FEATURES": "data.user_tables.records",
         "MAX_NUMBER": "data.user_tables.number_formats",
+        **dict.fromkeys(("MISSING", "is_missing"), "data.user_tables.column_readings"),
         "check_column": "data.user_tables.choices",
     },
     "data.user_tables.number_columns": {"SAME_UNIT": "data.user_tables.number_formats"},
-    "data.user_tables.table": {"OwnTable": ":UserTable"},
-    "deployment.shard": {"Content": ":ShardContent", "Limits": ":ShardLimits"},
-    "engines.fault_simulation.memory_store": {"Disk": ":MemoryStore"},
-    "engines.fault_simulation.misbehaviour": {"tell": ":arrange"},
     "engines.fault_simulation.scenario": {
-        "AFTERWARDS": "engines.fault_simulation.scenario_run",
-        "AGAIN_SECONDS": "engines.fault_simulation.scenario_run",
+        **dict.fromkeys(
+            ("AFTERWARDS", "AGAIN_SECONDS", "ScenarioRun", "play"), "engines.fault_simulation.scenario_run"
+        ),
         "Play": "engines.fault_simulation.scenario_run:ScenarioRun",
-        "ScenarioRun": "engines.fault_simulation.scenario_run",
-        "Verdict": ":ScenarioResult",
-        "play": "engines.fault_simulation.scenario_run",
     },
-    "engines.fault_simulation.scenario_run": {"Play": ":ScenarioRun"},
-    "engines.interface": {
-        "Collected": "protocol.round_outcome",
-        "CollectedReport": "protocol.round_outcome",
-        "CollectedRoster": "protocol.round_outcome",
-        "Evidence": "protocol.round_outcome",
-        "Played": ":EngineResult",
-        "Study": ":LocalRound",
-        "Terms": ":RoundParameters",
-        "Where": ":Address",
-        "collected": "protocol.round_outcome",
-        "evidence_of": "protocol.round_outcome",
-    },
-    "engines.processes.event_pipe": {"FactPipe": ":EventPipe", "PATIENT": ":DELAYED"},
-    "engines.processes.machine_limits": {"Limits": ":MachineLimits"},
-    "engines.processes.supervisor": {"Heard": ":ProcessOutput"},
-    "engines.processes.zygote": {"BATCH": "engines.processes.batches", "send_batch": "engines.processes.batches"},
+    "engines.interface": dict.fromkeys(
+        ("Collected", "CollectedReport", "CollectedRoster", "Evidence", "collected", "evidence_of"),
+        "protocol.round_outcome",
+    ),
+    "engines.processes.event_pipe": {"PATIENT": "engines.processes.event_pipe:DELAYED"},
+    "engines.processes.zygote": {**dict.fromkeys(("BATCH", "send_batch"), "engines.processes.batches")},
     "engines.virtual": {"Machine": "engines.virtual_network:VirtualParty", "VirtualParty": "engines.virtual_network"},
-    "engines.virtual_network": {
-        "MAX_LATENCY": "engines.faults",
-        "FaultyNetwork": ":VirtualNetwork",
-        "Machine": ":VirtualParty",
-        "Watcher": ":FaultWatcher",
-    },
-    "errors": {"naming": ":renaming_field"},
-    "events": {"Fact": ":Event"},
-    "experiment": {
-        "Prepared": ":PreparedRun",
-        "Silence": ":NoProgress",
-        "keep": ":save_run",
-        "yardsticks": ":baseline_accuracies",
-    },
-    "experiment.central_release": {"Play": ":CentralRelease"},
-    "experiment.config_checks": {
-        "flip": ":check_flip",
-        "rows": ":check_rows",
-        "shareable": ":check_shareable",
-        "supported": ":check_supported",
-    },
-    "experiment.preparation": {"Prepared": ":PreparedRun"},
-    "experiment.run_experiment": {"keep": ":save_run"},
-    "experiment.run_round": {"Played": ":RoundResult", "Silence": ":NoProgress"},
-    "experiment.training": {
-        "judged": ":held_out_verdict",
-        "measured": ":held_out_accuracy",
-        "yardsticks": ":baseline_accuracies",
-    },
+    "engines.virtual_network": {"MAX_LATENCY": "engines.faults"},
     "learning.erm": {"majority": "data.datasets.split"},
-    "mechanisms.log_odds": {"tosses": ":draw_rare_events"},
-    "network.http.client": {"Traffic": ":TrafficCount"},
-    "network.http.connection": {"Owner": ":Listener"},
-    "network.http.connection_limit": {"Place": ":HostPort", "Turns": ":ConnectionLimit"},
+    "network.http.connection_limit": {"Place": "network.http.connection_limit:HostPort"},
     "network.http.server": dict.fromkeys(
         ("ACCEPTED_AT_ONCE", "BACKLOG", "RECEIVE_BUFFER_BYTES", "SHUTDOWN_SECONDS"), "network.http.connection"
     ),
-    "network.learner": {"MANY": "engines.processes.learner", "main": "engines.processes.learner"},
-    "network.peer_setup": {"Party": ":PeerSetup", "of_study": "engines.interface"},
-    "network.peers": {"Watcher": ":HostWatcher"},
+    "network.learner": {**dict.fromkeys(("MANY", "main"), "engines.processes.learner")},
+    "network.peer_setup": {"of_study": "engines.interface"},
     "network.store": dict.fromkeys(("STATE_SUFFIX", "USED_SUFFIX", "open_beside"), "network.key_state"),
-    "protocol.address": {"Traffic": "network.http.client:TrafficCount", "Where": ":Address"},
-    "protocol.gossip.dissemination": {
-        **dict.fromkeys(("ALARM", "BUSY_TIMES", "FIRST_TICK_PERIODS", "JITTER"), "protocol.gossip.pace"),
-        **dict.fromkeys(("LAST_PERIODS", "SLOWEST", "TICKS_A_PHASE", "slow_until"), "protocol.gossip.pace"),
-    },
-    "protocol.gossip.other_clusters": {"Strangers": ":OtherClusters"},
-    "protocol.gossip.ready_records": {"Closing": ":ReadyRecords"},
-    "protocol.learner.collector": {"State": ":CollectorState"},
-    "protocol.learner.peer_discovery": {"Gathering": ":PeerDiscovery"},
-    "protocol.learner.peer_records": {"Census": ":PeerRecords"},
-    "protocol.machine": {"Machine": ":StateMachine"},
-    "protocol.peer.exchange_phase": {"Exchanging": ":ExchangePhase"},
-    "protocol.peer.join_phase": {"Joining": ":JoinPhase"},
-    "protocol.peer.peer": {"State": ":PeerState"},
-    "protocol.peer.probes": {"Probing": ":Calls", "REPEATS": "protocol.peer.timeouts"},
-    "protocol.peer.report_phase": {"GRACE_SECONDS": "protocol.manifest", "Reporting": ":ReportPhase"},
+    "protocol.address": {"Traffic": "network.http.client:TrafficCount"},
+    "protocol.gossip.dissemination": dict.fromkeys(
+        (
+            "ALARM",
+            "BUSY_TIMES",
+            "FIRST_TICK_PERIODS",
+            "JITTER",
+            "LAST_PERIODS",
+            "SLOWEST",
+            "TICKS_A_PHASE",
+            "slow_until",
+        ),
+        "protocol.gossip.pace",
+    ),
+    "protocol.peer.probes": {"REPEATS": "protocol.peer.timeouts"},
+    "protocol.peer.report_phase": {"GRACE_SECONDS": "protocol.manifest"},
     "protocol.peer.resampling": {"answer_info": "protocol.report"},
-    "protocol.peer.roster_comparison": {"Comparing": ":RosterComparison"},
-    "protocol.peer.state": {
-        "ASK_TRIES": "protocol.peer.timeouts",
-        "FASTEST_AGAIN": "protocol.peer.timeouts",
-        "SLOWEST_AGAIN": "protocol.peer.timeouts",
-        "State": ":PeerState",
-    },
+    "protocol.peer.state": dict.fromkeys(("ASK_TRIES", "FASTEST_AGAIN", "SLOWEST_AGAIN"), "protocol.peer.timeouts"),
     "protocol.peer.update_ledger": {"UpdatePolicy": "updates.protocol.policy"},
-    "protocol.report": {"Content": ":ReportContent", "OpenedReport": ":AcceptedReport"},
-    "protocol.roster": {"Terms": ":RosterParameters"},
+    "protocol.report": {"OpenedReport": "protocol.report:AcceptedReport"},
     "protocol.round_outcome": {"CollectedReport": "protocol.report:AcceptedReport"},
-    "protocol.round_parameters": {"Terms": ":RoundParameters"},
-    "reports.adversary_view": {"Party": ":Adversary", "parse_party": ":parse_adversary"},
-    "reports.html.figures": {"RIGHT": ":CORRECT"},
+    "reports.html.figures": {"RIGHT": "reports.html.figures:CORRECT"},
     "reports.terminal.result_table": {"VIEWS": "results.adversaries:NAMES"},
     "results.central_mechanisms": {
-        "CentralRelease": "experiment.central_release",
+        **dict.fromkeys(("CentralRelease", "play"), "experiment.central_release"),
         "Play": "experiment.central_release:CentralRelease",
-        "play": "experiment.central_release",
     },
-    "results.feature_sums": {"model_labels": "experiment.central_release", "weights": "experiment.central_release"},
-    "results.result": {
-        "CLAIM": "results.run_directory",
-        "Noisy": ":NoisyReports",
-        "RunDirectory": "results.run_directory",
-        "claimed": "results.run_directory",
-    },
-    "results.saved_run": {"KeptRun": ":SavedRun"},
-    "results.statement": {"Basis": ":StatementInputs", "Verdict": ":Verification"},
+    "results.feature_sums": {**dict.fromkeys(("model_labels", "weights"), "experiment.central_release")},
+    "results.result": dict.fromkeys(("CLAIM", "RunDirectory", "claimed"), "results.run_directory"),
     "results.statement.check_result": {"cause": "errors"},
-    "results.statement.creation": {"Basis": ":StatementInputs"},
-    "results.statement.verification": {"Verdict": ":Verification"},
-    "updates.protocol.aggregator": {"Averager": ":Aggregator", "State": ":AggregatorState"},
-    "updates.protocol.contributor": {"PeerCoins": ":PeerRandomness", "State": ":ContributorState"},
+    "studies": {"ARGUMENTS": "api.arguments"},
 }
-"""Moved and renamed definitions, as {current path of the former module: {old name: "NEW_MODULE:NEW_NAME"}}. The part
-that did not change is left out."""
+"""Moved definitions, as {former module: {name: new module}}. If a definition was also renamed, ``:NEW_NAME`` follows
+the new module."""
+
+RENAMED = {
+    "AccountResult": ("Accounted", "api.notebook"),
+    "Address": ("Where", "engines.interface", "protocol.address"),
+    "Adversary": ("Party", "reports.adversary_view"),
+    "Aggregator": ("Averager", "updates.protocol.aggregator"),
+    "AggregatorState": ("State", "updates.protocol.aggregator"),
+    "AuditResult": ("Audited", "api.audits"),
+    "Calls": ("Probing", "protocol.peer.probes"),
+    "CentralRelease": ("Play", "experiment.central_release"),
+    "CollectorState": ("State", "protocol.learner.collector"),
+    "ConformanceVerdict": ("Verdict", "auditing", "auditing.conformance"),
+    "ConnectionLimit": ("Turns", "network.http.connection_limit"),
+    "ContributorState": ("State", "updates.protocol.contributor"),
+    "EngineResult": ("Played", "engines.interface"),
+    "Event": ("Fact", "events"),
+    "EventPipe": ("FactPipe", "engines.processes.event_pipe"),
+    "ExchangePhase": ("Exchanging", "protocol.peer.exchange_phase"),
+    "FaultWatcher": ("Watcher", "engines.virtual_network"),
+    "FileState": ("State", "data.datasets.local_files"),
+    "HostWatcher": ("Watcher", "network.peers"),
+    "JoinPhase": ("Joining", "protocol.peer.join_phase"),
+    "LocalRound": ("Study", "engines.interface"),
+    "MachineLimits": ("Limits", "engines.processes.machine_limits"),
+    "MeasureResult": ("Measured", "api.notebook"),
+    "MeasureSettings": ("Question", "api.measuring", "api.measuring.one_size"),
+    "MemoryStore": ("Disk", "engines.fault_simulation.memory_store"),
+    "NoProgress": ("Silence", "experiment", "experiment.run_round"),
+    "NoisyReports": ("Noisy", "results.result"),
+    "OtherClusters": ("Strangers", "protocol.gossip.other_clusters"),
+    "PeerDiscovery": ("Gathering", "protocol.learner.peer_discovery"),
+    "PeerRandomness": ("PeerCoins", "updates.protocol.contributor"),
+    "PeerRecords": ("Census", "protocol.learner.peer_records"),
+    "PeerSetup": ("Party", "network.peer_setup"),
+    "PeerState": ("State", "protocol.peer.peer", "protocol.peer.state"),
+    "PhaseSeconds": ("Deadlines", "config", "config.sections"),
+    "PlanResult": ("Planned", "api.notebook"),
+    "PreparedRun": ("Prepared", "experiment", "experiment.preparation"),
+    "ProcessOutput": ("Heard", "engines.processes.supervisor"),
+    "ProgressLine": ("Watcher", "cli.output.progress"),
+    "ReadyRecords": ("Closing", "protocol.gossip.ready_records"),
+    "ReportContent": ("Content", "protocol.report"),
+    "ReportPhase": ("Reporting", "protocol.peer.report_phase"),
+    "RosterComparison": ("Comparing", "protocol.peer.roster_comparison"),
+    "RosterParameters": ("Terms", "protocol.roster"),
+    "RoundParameters": ("Terms", "engines.interface", "protocol.round_parameters"),
+    "RoundResult": ("Played", "experiment.run_round"),
+    "SavedRows": ("Kept", "api.measuring", "api.measuring.saved_rows"),
+    "SavedRun": ("KeptRun", "results.saved_run"),
+    "ScenarioResult": ("Verdict", "engines.fault_simulation.scenario"),
+    "ScenarioRun": ("Play", "engines.fault_simulation.scenario_run"),
+    "ShardContent": ("Content", "deployment.shard"),
+    "ShardLimits": ("Limits", "deployment.shard"),
+    "StateMachine": ("Machine", "protocol.machine"),
+    "StatementInputs": ("Basis", "results.statement", "results.statement.creation"),
+    "TrafficCount": ("Traffic", "network.http.client"),
+    "UserTable": ("OwnTable", "data.user_tables", "data.user_tables.table"),
+    "Verification": ("Verdict", "results.statement", "results.statement.verification"),
+    "VirtualNetwork": ("FaultyNetwork", "engines.virtual_network"),
+    "VirtualParty": ("Machine", "engines.virtual_network"),
+    "arrange": ("tell", "engines.fault_simulation.misbehaviour"),
+    "baseline_accuracies": ("yardsticks", "experiment", "experiment.training"),
+    "binomial_distribution": ("binomial_law", "auditing.distinguisher"),
+    "check_flip": ("flip", "experiment.config_checks"),
+    "check_rows": ("rows", "experiment.config_checks"),
+    "check_shareable": ("shareable", "experiment.config_checks"),
+    "check_supported": ("supported", "experiment.config_checks"),
+    "draw_rare_events": ("tosses", "mechanisms.log_odds"),
+    "flipped_distribution": ("flipped_law", "auditing.distinguisher"),
+    "held_out_accuracy": ("measured", "experiment.training"),
+    "held_out_verdict": ("judged", "experiment.training"),
+    "occupancy_distribution": ("occupancy_law", "auditing.hypothesis_tests"),
+    "ones_distribution": ("ones_law", "auditing.distinguisher"),
+    "parse_adversary": ("parse_party", "reports.adversary_view"),
+    "renaming_field": ("naming", "errors"),
+    "save_run": ("keep", "experiment", "experiment.run_experiment"),
+}
+"""Maps the new name of a class or function to its old name, and to the modules in which a release had that name."""
 
 REPLACED = {
-    "api": "api.notebook",
+    "studies": "api.notebook",
     "protocol.gossip": "protocol.gossip.record_set",
     "protocol.peer": "protocol.peer.peer",
     "results": "results.result",
@@ -415,11 +426,25 @@ REPLACED = {
 """Maps an old module path that is now a package to the moved module. The package also exports that module's names."""
 
 
+_moves: dict[str, str] = {}  # `MODULES` under today's packages, as `from package import module` asks for them
+
+
+def _in_current_package(short: str) -> str:
+    package, _, last = short.rpartition(".")
+    return f"{_current(package)}.{last}" if package else short
+
+
 def _current(short: str) -> str:
     """Returns today's path of a module, for an old path or a new one."""
-    package, _, last = short.rpartition(".")
-    path = f"{_current(package)}.{last}" if package else short
-    return MODULES.get(path, path)
+    path = _in_current_package(short)
+    return _moves.get(path, path)
+
+
+for _old, _new in MODULES.items():  # a package comes before its modules
+    _moves[_in_current_package(_old)] = _new
+_definitions = {_current(module): moved for module, moved in DEFINITIONS.items()}
+_replaced = {_current(package): module for package, module in REPLACED.items()}
+_with_old_names = {*_definitions, *_replaced, *(module for _, *modules in RENAMED.values() for module in modules)}
 
 
 def _short(name: str) -> str:
@@ -443,7 +468,7 @@ class _Finder:
             return None
         if (current := _current(short)) != short:
             return ModuleSpec(name, _OldPath()) if _spec_of(current) else None
-        if short not in DEFINITIONS and short not in REPLACED:
+        if short not in _with_old_names:
             return None
         spec = PathFinder.find_spec(name, path, target)
         if spec is not None:
@@ -465,7 +490,7 @@ class _OldPath(Loader):
         module.__spec__ = old_spec.loader_state
         # Importing a module sets its package's attribute. If the package has a function of that name, `sweep` for
         # example, a first import by the old path would replace it. So modules that are loaded get their old path now.
-        for name in [*sys.modules, *(f"{PACKAGE}.{old}" for old in MODULES)]:
+        for name in [*sys.modules, *(f"{PACKAGE}.{old}" for old in _moves)]:
             package, _, last = name.rpartition(".")
             if package == module.__name__ and (loaded := sys.modules.get(f"{PACKAGE}.{_current(_short(name))}")):
                 vars(module).setdefault(last, loaded)
@@ -489,17 +514,16 @@ class _WithOldNames(Loader):
 
     def exec_module(self, module: ModuleType) -> None:
         short = _short(module.__name__)
-        definitions = DEFINITIONS.get(short, {})
 
         def find(name: str) -> Any:
-            home = definitions.get(name)
+            home = _definitions.get(short, {}).get(name)
             # A module of the package is imported by its own name. Asking another module for it can be circular.
-            if home is None and short in REPLACED and not name.startswith("__"):
+            if home is None and short in _replaced and not name.startswith("__"):
                 in_package = PathFinder.find_spec(f"{module.__name__}.{name}", module.__path__)
-                home = None if in_package else REPLACED[short]
+                home = None if in_package else _replaced[short]
             if home is not None:
                 home, _, new_name = home.partition(":")
-                found = importlib.import_module(f"{PACKAGE}.{home or short}")
+                found = importlib.import_module(f"{PACKAGE}.{home}")
                 if hasattr(found, new_name or name):
                     return getattr(found, new_name or name)
             raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
@@ -507,8 +531,8 @@ class _WithOldNames(Loader):
         self._loader.exec_module(module)
         names = vars(module)
         names.setdefault("__getattr__", find)
-        for old, home in definitions.items():  # `import *` sees only what is there
-            if home.startswith(":") and (new := home[1:]) in names:
+        for new, (old, *modules) in RENAMED.items():  # set now, because `import *` sees only what is there
+            if short in modules:
                 names[old] = names[new]
                 if new in names.get("__all__", ()):
                     names["__all__"] = [*names["__all__"], old]

@@ -131,7 +131,8 @@ def test_every_module_of_a_package_that_replaced_a_module_can_be_imported_first(
 def test_only_modules_with_old_names_have_another_loader_than_pythons():
     modules = [one.name for one in pkgutil.walk_packages(p2p_labeldp.__path__, "p2p_labeldp.")]
     wrapped = {name for name in modules if type(importlib.util.find_spec(name).loader) is not SourceFileLoader}
-    assert wrapped == {f"p2p_labeldp.{name}" for name in (*_old_names.DEFINITIONS, *_old_names.REPLACED)}
+    assert wrapped == {f"p2p_labeldp.{name}" for name in _old_names._with_old_names}
+    assert len(wrapped) < len(modules) / 4
 
 
 OLD_IMPORTS = """

@@ -6,7 +6,7 @@ import asyncio
 import socket
 import ssl
 from contextlib import suppress
-from typing import Any, cast
+from typing import Any, Protocol, cast
 
 from aiohttp import web
 
@@ -137,6 +137,24 @@ class Listener:
             self._arriving.setdefault(connection.address, {})[connection] = None
 
 
+class Owner(Protocol):
+    """The server, as its connections see it."""
+
+    read_timeout: float
+
+    def admit(self, connection: Connection) -> bool:
+        """Counts a new connection; False if it has to be closed."""
+
+    def gone(self, connection: Connection) -> None:
+        """Stops counting a connection that has ended."""
+
+    def answered(self, connection: Connection) -> None:
+        """Called when a response is sent, so the connection can wait for another request."""
+
+    def refuse_invalid(self) -> web.Response:
+        """Returns the response to bytes that are not HTTP."""
+
+
 class Connection(web.RequestHandler):
     """Parses requests, calls the server's handler and writes the responses.
 
@@ -146,7 +164,7 @@ class Connection(web.RequestHandler):
 
     __slots__ = ("_owner", "_unread", "address")
 
-    def __init__(self, owner: Listener, manager: web.Server) -> None:
+    def __init__(self, owner: Owner, manager: web.Server) -> None:
         super().__init__(
             manager,
             loop=asyncio.get_running_loop(),
