@@ -1,7 +1,5 @@
 """``python -m p2p_labeldp`` is ``p2p-labeldp``."""
 
-from __future__ import annotations
-
 import sys
 
 from p2p_labeldp.cli import main

@@ -1,7 +1,5 @@
 """Writes files so that they survive a crash or a power failure, and locks them, on Linux, macOS and Windows."""
 
-from __future__ import annotations
-
 import errno
 import os
 import sys

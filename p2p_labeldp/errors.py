@@ -22,8 +22,6 @@ LabelDPError
 PrivacyWarning               a warning: the data or the arguments reveal more than epsilon says
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

@@ -8,8 +8,6 @@ peer's id (hex). Only two events contain a flipped label: ``Flipped``, which the
 learner's ``Accepted``. No event contains a true label. ``at`` is in seconds since the round opened.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import StrEnum
 from typing import TypeAlias

@@ -1,7 +1,5 @@
 """Locates the directory for what this package must remember between commands, whatever the working directory."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Two small terms of a roster's delta: for the bias of 64-bit random numbers, and for peers that are cut off."""
 
-from __future__ import annotations
-
 import math
 
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT

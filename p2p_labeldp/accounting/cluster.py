@@ -28,8 +28,6 @@ counts can have almost the same loss. Epsilon is then too large by a relative 1e
 worst of the evaluated counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from p2p_labeldp.accounting.distributions.exact_loss import Loss, checked_cluster, loss_at_delta, loss_at_epsilon

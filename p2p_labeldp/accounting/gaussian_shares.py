@@ -14,8 +14,6 @@ real one with variance V - 4 that is rounded at random, up to 1 +- eta(4). Round
 of all N integers multiply to at most e^tau.
 """
 
-from __future__ import annotations
-
 import math
 
 from p2p_labeldp.accounting.dp_sgd import gaussian

@@ -1,7 +1,5 @@
 """A privacy guarantee: epsilon, delta and the adversary that they hold against."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -15,8 +15,6 @@ learner to unmask a single member's vector; then r = 1.
 Source: Harrison, Manurangsi, "Infinitely divisible noise for differential privacy" (arXiv 2504.05202).
 """
 
-from __future__ import annotations
-
 import math
 from fractions import Fraction
 

@@ -25,8 +25,6 @@ is the learner's whole view, and the worst data in all enumerated cases (s <= 16
 this distribution is only shown beside the bound.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Published bounds and approximations, for comparison only. Nothing here is a guarantee of this package."""
 
-from __future__ import annotations
-
 import math
 
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip, check_target

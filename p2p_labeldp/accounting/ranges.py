@@ -1,7 +1,5 @@
 """Range checks for the accountants. Each returns the value, or raises an error with the field and its range."""
 
-from __future__ import annotations
-
 from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.mechanisms.randomized_response import check_flip_probability
 

@@ -1,7 +1,5 @@
 """The cases in which a roster has to meet its guarantee. ``planning`` defines the delta of each."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 
 

@@ -7,8 +7,6 @@ Published bounds, for any local randomizer with eps0: Feldman, McMillan, Talwar,
 in closed form (Theorem 3.1) and evaluated (Theorem 3.2 with Lemma 3.5: others are clones with probability e^-eps0).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import replace

@@ -12,8 +12,6 @@ calculation of one cluster bounds all pools (``TwoClassRoster.bound``), and a pl
 necessary.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 

@@ -11,8 +11,6 @@
 Clusters are disjoint, and a label is in one of them: several clusters cost the worst of them, not the sum.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """``federate``: trains a model in rounds of private updates."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

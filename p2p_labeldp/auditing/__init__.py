@@ -28,8 +28,6 @@ classes            K, the number of classes
 delta, confidence  of the bound on epsilon, or of its interval. Where delta is optional and None, it is 1/s^2
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.auditing.audit import Audit
 from p2p_labeldp.auditing.conformance import Conformance, ConformanceVerdict
 from p2p_labeldp.auditing.lower_bound import LowerBound

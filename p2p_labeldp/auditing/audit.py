@@ -5,8 +5,6 @@ The audit does not know how the rounds are made. It gets a function that returns
 offer both.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -38,8 +38,6 @@ columns are for whole rounds, and for T alone if no member has label 1:
 Detecting the first fault takes about 40,000 / f labels in total, whatever the cluster size.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum

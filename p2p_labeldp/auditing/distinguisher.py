@@ -15,8 +15,6 @@ Nothing here comes from the accountant. Logarithms of binomial coefficients are 
 (without the gamma function), and all sums have positive terms only.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ only if enough members were ready; and the stated guarantee is that of the roste
 description of the protocol. It uses neither the state machines nor the accountant.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence

@@ -13,8 +13,6 @@ A lower bound is an observation, not a guarantee. It has its own type without a 
 printed as a guarantee.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from decimal import ROUND_FLOOR, Context

@@ -4,8 +4,6 @@ The events are those of all parties, including those before a restart and each p
 recorded twice with the same content, because a restarted peer repeats what it recorded. This counts as one event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

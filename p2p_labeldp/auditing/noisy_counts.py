@@ -5,8 +5,6 @@ distinguish the two cases best. If some members' noise shares are missing, the n
 "exactly 0" and "exactly 1" detect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

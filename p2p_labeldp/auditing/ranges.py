@@ -1,7 +1,5 @@
 """Checks of numbers given to an audit. Each one returns the value or raises a one-line error."""
 
-from __future__ import annotations
-
 from p2p_labeldp.errors import check_integer, check_number
 
 

@@ -6,8 +6,6 @@ selected, and shows whether two peers got the same label from one member. No eve
 labels if you know them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -7,8 +7,6 @@ Only results go to stdout. Commands import slow modules inside their functions, 
 appear at once.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.cli.app import main
 
 __all__ = ["main"]

@@ -1,7 +1,5 @@
 """``configs``: lists the bundled configurations."""
 
-from __future__ import annotations
-
 import typer
 
 from p2p_labeldp import config

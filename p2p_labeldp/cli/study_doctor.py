@@ -1,7 +1,5 @@
 """``doctor INVITATION``: tests the connections that a site needs, without applying to the study."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -12,8 +12,6 @@ The bundled configurations are in ``p2p_labeldp/configs/experiments`` of an inst
 ``configs/experiments`` next to the package in a working copy or an editable install.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.config.fields import Section
 from p2p_labeldp.config.reading import canonical_json, config_hash, from_mapping, known, load, locate, written
 from p2p_labeldp.config.sections import (

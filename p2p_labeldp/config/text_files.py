@@ -1,7 +1,5 @@
 """Reads the short text files that users write: configurations, and descriptions of studies."""
 
-from __future__ import annotations
-
 import codecs
 import io
 import re

@@ -14,8 +14,6 @@ All functions depend only on their arguments, not on a clock, socket or random s
 because the library draws its ephemeral key itself.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.crypto.envelope import Signed
 from p2p_labeldp.crypto.identity import SigningKey, peer_id
 from p2p_labeldp.crypto.keys import KeyRing, Keys

@@ -15,8 +15,6 @@ A signer can create several valid envelopes of one payload. To distinguish contr
 compare the payloads, not the envelopes. Only the signer can create a valid envelope.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections import OrderedDict
 from dataclasses import dataclass

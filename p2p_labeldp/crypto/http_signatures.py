@@ -16,8 +16,6 @@ The caller passes the current time in Unix seconds. Header names are in lower ca
 one occurs only once.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import re

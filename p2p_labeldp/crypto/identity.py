@@ -5,8 +5,6 @@ OpenSSL for a verification and two thirds for a signature. The signatures are id
 keys of small order, with which one signature fits many messages.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 

@@ -5,8 +5,6 @@ implementation, which is fast and not secure, and which only this network can cr
 create ``Keys`` from a new secret and drop it after the round.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import Protocol
 

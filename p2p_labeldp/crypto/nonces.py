@@ -1,7 +1,5 @@
 """Rejects a request whose nonce was used before, for as long as the request could still be valid."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS, VALIDITY_SECONDS

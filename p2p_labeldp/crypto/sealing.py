@@ -5,8 +5,6 @@ its content, so contents of equal length stay equally long. Base mode does not a
 what the data is for, and data sealed with one ``info`` cannot be opened with another.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from cryptography.exceptions import InvalidTag

@@ -1,7 +1,5 @@
 """The list of classes, and one peer's labelled example."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass
 

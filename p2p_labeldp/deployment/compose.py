@@ -1,7 +1,5 @@
 """Writes the Docker Compose file, for containers on one computer."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from p2p_labeldp.deployment.plan import IMAGE, LEARNER_PORT, OPERATOR_PORT, Plan

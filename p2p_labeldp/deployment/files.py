@@ -1,7 +1,5 @@
 """Writes deployment files into a new directory. Only their owner can read files with keys or labels."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

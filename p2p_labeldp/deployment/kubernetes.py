@@ -8,8 +8,6 @@ but a lost pod loses its record of which labels were released.
 A pod with a claim runs with ``--exit-status``. SIGTERM then keeps its round and fails the pod, so the Job replaces it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from p2p_labeldp.deployment.compose import OPERATOR, SHARD_OPTIONS, learner_arguments

@@ -1,7 +1,5 @@
 """Settings and secrets of one container of peers, as a JSON file."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

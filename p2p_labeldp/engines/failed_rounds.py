@@ -1,7 +1,5 @@
 """Tells a local round that has failed from one in which the peers chose not to report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from p2p_labeldp.errors import TransportError

@@ -4,8 +4,6 @@ A party is the index of a peer, ``LEARNER``, or ``STRANGER``. Times are in secon
 the round.
 """
 
-from __future__ import annotations
-
 import random
 from typing import TypeAlias
 

@@ -6,8 +6,6 @@ start of a process. The other part grows with the gossip period, for steps that 
 number of peers, for work that each peer does once.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The table of engines. It imports none of them, so that a command can check its option at once."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from p2p_labeldp.errors import ConfigurationError

@@ -5,8 +5,6 @@ passed as objects, not as bytes. The keys neither encrypt nor sign, which saves 
 networks may create them. ``LocalRound.conditions`` adds message loss, delay and peers that leave.
 """
 
-from __future__ import annotations
-
 import gc
 import hashlib
 import random

@@ -4,8 +4,6 @@ All random choices come from one generator in the order of events, so a seed alw
 was suspended, or waited for its disk, then handles its backlog of messages and timers in random order.
 """
 
-from __future__ import annotations
-
 import hashlib
 import heapq
 import itertools

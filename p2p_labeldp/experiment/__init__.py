@@ -14,8 +14,6 @@ True labels reach only the peers and the two baselines of accuracy. Clustering, 
 sizes only.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.experiment.config_checks import ENGINES, MAX_PROCESSES, check_engine, with_kind
 from p2p_labeldp.experiment.deployed_learner import learn_from_peers
 from p2p_labeldp.experiment.preparation import (

@@ -1,7 +1,5 @@
 """Checks that refuse an impossible configuration before anything starts."""
 
-from __future__ import annotations
-
 import math
 
 import msgspec

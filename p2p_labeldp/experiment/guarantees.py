@@ -1,7 +1,5 @@
 """The guarantees in a run's result, for any mechanism and engine."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TypedDict
 

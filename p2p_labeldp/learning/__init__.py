@@ -9,5 +9,3 @@
 - ``dp_sgd``: private training by a curator, with clipped gradients of random batches
 - ``projected_sgd``: private training in one pass over bounded features, for amplification by iteration
 """
-
-from __future__ import annotations

@@ -11,8 +11,6 @@ random sign would make 0 twice as likely as it should be, so a negative 0 is dra
 Steinke, "The discrete Gaussian for differential privacy" (arXiv 2004.00010), section 5.
 """
 
-from __future__ import annotations
-
 import math
 import random
 from fractions import Fraction

@@ -4,8 +4,6 @@ Only a key of the table has a proved guarantee, so nothing else can be added to 
 ``OWN``, and its guarantee is shown as a claim.
 """
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 from collections.abc import Callable, Mapping

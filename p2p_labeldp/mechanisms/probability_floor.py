@@ -10,8 +10,6 @@ and q is uniform if v = 0 everywhere (all counts below the minimum, or an empty 
 rational numbers, so min q >= tau for any noise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fractions import Fraction
 

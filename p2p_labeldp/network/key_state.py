@@ -8,8 +8,6 @@ its flip only at the same flip probability, and its choice of member only in the
 releases its label a second time.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Everything a peer needs to join a round: keys, example, addresses, limits and stored state."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from p2p_labeldp.crypto.http_signatures import ALLOWED_SKEW_SECONDS

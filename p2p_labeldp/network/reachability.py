@@ -5,8 +5,6 @@ So it first asks the learner to call it back, and shows its record to nobody unt
 by this: it could also keep a peer out by withholding the manifest.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from contextlib import suppress

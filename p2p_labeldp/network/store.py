@@ -13,8 +13,6 @@ updates, a learner's log holds the last checkpoint, and a peer's ledger holds th
 sealed contribution.
 """
 
-from __future__ import annotations
-
 import os
 import sqlite3
 from collections.abc import Iterator

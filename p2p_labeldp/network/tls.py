@@ -6,8 +6,6 @@ that a connection leads to the right host. It is signed by an authority of the r
 Either all parties of a round use TLS or none.
 """
 
-from __future__ import annotations
-
 import ssl
 from dataclasses import dataclass
 from pathlib import Path

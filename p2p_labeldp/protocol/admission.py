@@ -8,8 +8,6 @@ Enrolments do not expire. To remove a peer, use a new enrolment key and enrol al
 a peer id, not a person: the operator decides how many ids one person gets.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 import msgspec

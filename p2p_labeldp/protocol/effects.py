@@ -3,8 +3,6 @@
 An event to persist is on disk before any later message is sent, including the reply to the current request.
 """
 
-from __future__ import annotations
-
 from typing import TypeAlias
 
 import msgspec

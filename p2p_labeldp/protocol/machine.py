@@ -6,8 +6,6 @@ seconds since the opening time in the manifest. After each call the host carries
 timer for ``wake_at``.
 """
 
-from __future__ import annotations
-
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping

@@ -12,8 +12,6 @@ TCP detects loss in the same way (RFC 8985). Requests are repeated only on *beat
 Earlier tries stay open, and the first final reply counts. The rule never looks at the kind of a request.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable

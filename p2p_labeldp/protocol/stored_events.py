@@ -10,8 +10,6 @@ round begins with ``JoinedAs`` and ends with ``EndedIn`` or ``Abandoned``. In a 
 Class names and fields are stored in users' files. Do not rename them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import TypeAlias, get_args
 

@@ -6,8 +6,6 @@ selected a member, so the timetable cannot depend on a selection. A peer without
 ready record names the timetable that its signer follows, and only ready records with the same timetable count.
 """
 
-from __future__ import annotations
-
 import hashlib
 
 import msgspec

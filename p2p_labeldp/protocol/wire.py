@@ -1,7 +1,5 @@
 """Encodes and decodes messages (MessagePack). The length is checked before the bytes are parsed."""
 
-from __future__ import annotations
-
 from typing import TypeVar
 
 import msgspec

@@ -28,8 +28,6 @@ have the same length, except for decimal digits. Messages of a peer to itself ar
 manifest are left out, because they come before the round.
 """
 
-from __future__ import annotations
-
 import csv
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

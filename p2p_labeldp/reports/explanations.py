@@ -9,8 +9,6 @@ The bound holds even if the test knows all features and the labels of all other 
 arXiv 0811.2501; Kairouz, Oh and Viswanath, arXiv 1311.0776, section 2).
 """
 
-from __future__ import annotations
-
 import math
 
 from p2p_labeldp.mechanisms import kinds

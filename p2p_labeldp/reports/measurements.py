@@ -1,7 +1,5 @@
 """Words for a measured epsilon, shared by ``measure`` and ``audit``. Each function takes the keys of their JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

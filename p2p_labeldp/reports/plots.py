@@ -3,8 +3,6 @@
 Only this module imports Matplotlib, when it is needed, because that takes a second.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

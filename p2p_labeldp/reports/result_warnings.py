@@ -1,7 +1,5 @@
 """Warnings to show with a run's result, for example about a known seed, a large epsilon or small clusters."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Formats bounds so that they stay true: upper bounds are rounded up, lower bounds down."""
 
-from __future__ import annotations
-
 import math
 from decimal import ROUND_CEILING, ROUND_FLOOR, Context, Decimal
 

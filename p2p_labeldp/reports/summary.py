@@ -3,8 +3,6 @@
 The terminal, the report page and the dashboard all show these texts. Stored results keep the technical ones.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 Saved files have the names of their views, such as ``learner+1``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

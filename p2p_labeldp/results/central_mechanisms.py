@@ -5,8 +5,6 @@ labels. There are two exceptions: a curator sees the true labels, and masked sum
 malicious than planned for. The guarantee of a user's mechanism is only its claim.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import Any, Literal, TypeAlias

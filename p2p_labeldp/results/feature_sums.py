@@ -1,7 +1,5 @@
 """Calibrates the mechanism ``masked_feature_sums``, and states its guarantees."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from p2p_labeldp.accounting import gaussian_shares

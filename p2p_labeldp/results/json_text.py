@@ -3,8 +3,6 @@
 To read such a file, convert it with msgspec and ``strict=False``, which takes ``"inf"`` for a number.
 """
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Mapping

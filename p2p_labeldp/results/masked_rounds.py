@@ -3,8 +3,6 @@
 They depend on the size of each group, the peers that share one masked sum, and not on the cluster sizes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Calculates the curves of the report page: delta of the worst cluster by epsilon, and epsilon by cluster size."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

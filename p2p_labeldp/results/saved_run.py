@@ -3,8 +3,6 @@
 No label, name or label request leaves this module, so the page cannot show one.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections import Counter

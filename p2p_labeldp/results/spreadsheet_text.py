@@ -1,7 +1,5 @@
 """Writes users' text so that a spreadsheet shows it instead of calculating it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from p2p_labeldp.data.user_tables.column_readings import is_missing

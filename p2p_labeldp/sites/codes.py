@@ -4,8 +4,6 @@ A forger has to compute about 2^50 of these hashes to find other data with a giv
 comparing it, so they cannot confirm a code without reading it.
 """
 
-from __future__ import annotations
-
 import hashlib
 
 from p2p_labeldp.errors import ConfigurationError

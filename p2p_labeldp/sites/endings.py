@@ -1,7 +1,5 @@
 """How a study ends for a site or the learner: exit status and last line."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import IntEnum
 from typing import TypeAlias, TypeVar

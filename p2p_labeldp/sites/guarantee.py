@@ -1,7 +1,5 @@
 """The guarantee of a study in sentences, for the office, the sites and the result."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection
 

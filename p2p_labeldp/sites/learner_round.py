@@ -1,7 +1,5 @@
 """The learner's side of one round of a study. Its rosters are signed at the opening, so it only accepts reports."""
 
-from __future__ import annotations
-
 import random
 import time
 

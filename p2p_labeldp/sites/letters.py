@@ -4,8 +4,6 @@ A request is sealed for the key in the recipient's application. It names a new k
 afterwards. So a recorded reply, which can have a sealed label in it, cannot be opened with keys that are stolen later.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.crypto.sealing import box_info
 from p2p_labeldp.protocol.messages import Hash

@@ -3,8 +3,6 @@
 It has no I/O; times are Unix seconds.
 """
 
-from __future__ import annotations
-
 import math
 import os
 from collections.abc import Iterator

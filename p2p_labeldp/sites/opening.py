@@ -5,8 +5,6 @@ manifest's nonce is a hash of the member sites, so all sites of one round count 
 never end early, because a site has to be able to restart within one.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ sees which sites exchange letters, when, and their padded lengths. Together with
 label is in which report.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """Converts a study and its reports into a run, which the learner can save."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from p2p_labeldp import config

@@ -4,8 +4,6 @@ The only addresses that are called are the invitation's relays and those in the 
 resolved once for each call, and the call goes to the very IP address that was checked.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

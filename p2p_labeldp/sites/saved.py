@@ -1,7 +1,5 @@
 """Progress of a site or learner in a study, in one file that is replaced as a whole."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, Generic, TypeVar
 

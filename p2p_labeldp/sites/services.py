@@ -1,7 +1,5 @@
 """Calls the learner or a relay, at the invitation's address, through the proxy that the environment names."""
 
-from __future__ import annotations
-
 import ssl
 import time
 import urllib.request

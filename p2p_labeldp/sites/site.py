@@ -4,8 +4,6 @@ If the sites vote to repeat the round, the site returns to the lobby. Each step 
 the same command continues after a crash or a signal.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """A site in the lobby: it applies, answers roll calls, and checks the round that the learner opens."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import shutil

@@ -25,8 +25,6 @@ A site that signs both votes for a malicious learner can break step 1. Against s
 only the local epsilon is guaranteed anyway. It still holds, because a label is flipped once.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 

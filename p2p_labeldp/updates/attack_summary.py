@@ -1,7 +1,5 @@
 """Simulates a reconstruction attack on a named mechanism, and compares its success with the bound."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

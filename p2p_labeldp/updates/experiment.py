@@ -5,8 +5,6 @@ standardise the features. A peer's features and label are both protected. ``guar
 against its own adversary.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Computes the central, local and reconstruction guarantees of a run from its noise and participations."""
 
-from __future__ import annotations
-
 import math
 
 from p2p_labeldp.config import Updates

@@ -1,7 +1,5 @@
 """Plans the noise of updates under masks, and states their guarantees."""
 
-from __future__ import annotations
-
 import math
 
 import msgspec

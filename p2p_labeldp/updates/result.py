@@ -3,8 +3,6 @@
 Scripts use the names of the fields. In JSON, infinity is the string ``"inf"``.
 """
 
-from __future__ import annotations
-
 import msgspec
 
 from p2p_labeldp.results import json_text

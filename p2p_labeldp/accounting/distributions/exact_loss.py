@@ -4,8 +4,6 @@ The loss is maximised over the number of members with true label 1: by trying ev
 branch and bound in a larger one. The entry points are ``cluster`` for resampling and ``shuffle`` for a shuffler.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace

@@ -17,8 +17,6 @@ The resulting epsilon exceeds the exact one by a factor of up to 2 sqrt(1 - f) f
 (1 - f)) if the same flipped labels are reported in many rounds.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

@@ -8,8 +8,6 @@ it is convolved with that of the few remaining members. All terms are positive.
 With ``tail`` > 0 each distribution is cut to a window; ``omitted`` bounds the mass cut from any of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache

@@ -8,8 +8,6 @@ A and B are the distributions if the victim's *flipped* label is 0 and 1. With f
 symmetry, the reverse divergence in row k equals that of row p - 1 - k, where p is the number of members.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass

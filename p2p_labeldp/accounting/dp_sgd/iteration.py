@@ -20,8 +20,6 @@ Clipping gradients breaks the theorem for three classes or more: a clipped step 
 features instead.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from fractions import Fraction

@@ -4,8 +4,6 @@ An event's noise multiplier is relative to the contribution of one example to a 
 label, so an example is exchanged for another (``REPLACE_ONE`` there) and the sum can change by twice as much.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

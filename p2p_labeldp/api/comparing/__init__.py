@@ -6,8 +6,6 @@
 A comparison reads all true labels, and its accuracies are not private. Show it only to people who may see the labels.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.api.comparing.row import READS, Compared, Comparison, plain
 from p2p_labeldp.api.comparing.trials import TRIALS, check, compare
 

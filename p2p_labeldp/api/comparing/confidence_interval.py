@@ -6,8 +6,6 @@ error", Machine Learning 52, 2003, section 3) widen it: the variance of a mean o
 that of a trial, for m held-out rows and n training rows. It is an approximation, and a good one in their experiments.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from statistics import fmean, variance

@@ -1,7 +1,5 @@
 """Results of a comparison, one row for each mechanism."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from typing import Any
 

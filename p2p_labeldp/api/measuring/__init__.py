@@ -8,8 +8,6 @@
 - ``sweep``: measures many sizes in parallel
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.api.measuring.one_size import MeasureSettings, measure, planned_flip
 from p2p_labeldp.api.measuring.row import Row
 from p2p_labeldp.api.measuring.saved_rows import SavedRows

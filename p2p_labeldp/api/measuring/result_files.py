@@ -1,7 +1,5 @@
 """The table and the figure of a sweep."""
 
-from __future__ import annotations
-
 import csv
 import math
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """The results for one cluster size. In JSON, infinity is the string ``"inf"``."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

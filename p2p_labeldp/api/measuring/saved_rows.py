@@ -5,8 +5,6 @@ the file is opened again. Rows of other configurations, seeds, numbers of trials
 and are ignored.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

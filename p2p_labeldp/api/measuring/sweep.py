@@ -1,7 +1,5 @@
 """Measures many cluster sizes, the largest first, in local processes or on a Dask cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial

@@ -1,7 +1,5 @@
 """An estimate of epsilon with a confidence interval. Its upper end is no guarantee: another attack can do better."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 from typing import Any
 

@@ -9,8 +9,6 @@ Epsilon falls as the flip rate grows, because further flips only mix pairs of ne
 ends assumes that peers flip once, independently and at one rate, and that they select members uniformly.
 """
 
-from __future__ import annotations
-
 import numpy as np
 
 from p2p_labeldp.auditing.distinguisher import expected_attack

@@ -1,7 +1,5 @@
 """The tables that ``measure`` prints, and the notes below them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict

@@ -1,7 +1,5 @@
 """Writes a new file. It has its final permissions from the start, so that no other user can ever read a secret."""
 
-from __future__ import annotations
-
 import os
 import sys
 

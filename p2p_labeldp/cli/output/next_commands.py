@@ -1,7 +1,5 @@
 """The commands that a user may want after a round, written so that a shell runs them as printed."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Exit status and last line of ``peer``."""
 
-from __future__ import annotations
-
 from p2p_labeldp.events import Ended, Outcome, Reason
 from p2p_labeldp.sites.endings import Exit
 

@@ -1,7 +1,5 @@
 """Tells the owner of a peer how well its label is protected, and against whom."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Iterator
 

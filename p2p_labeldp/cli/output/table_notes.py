@@ -1,7 +1,5 @@
 """Prints notes about a user's table, the suggested clusters, and results that must stay on the user's screen."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 from collections.abc import Iterable, Sequence

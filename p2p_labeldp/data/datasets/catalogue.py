@@ -6,8 +6,6 @@ are copied from other loaders, since no original was available. Downloads are te
 have never been tried.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from p2p_labeldp.data.labels import LabelSpace

@@ -4,8 +4,6 @@ Each file is decompressed and compared with the published checksum before it get
 ever has that name. The sources are tried in turn; ``catalogue`` says how far they are tested.
 """
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import tarfile

@@ -1,7 +1,5 @@
 """Loads an image data set with its published split."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -5,8 +5,6 @@ user's cache directory, in this order. In it, a file of the data set ``mnist`` i
 ``mnist/NAME.gz``. Files from an archive can also be in the archive's own folder, inside of or next to ``cifar-10``.
 """
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import os

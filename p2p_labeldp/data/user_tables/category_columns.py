@@ -1,7 +1,5 @@
 """Reads a column with few distinct texts as a categorical feature."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 

@@ -1,7 +1,5 @@
 """The user's options for reading a table, and the lookup of the columns that they name."""
 
-from __future__ import annotations
-
 import difflib
 import fnmatch
 import re

@@ -5,8 +5,6 @@ records into the same number of fields, at least two. If several do, the one tha
 then the one that gives the most fields.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import re

@@ -4,8 +4,6 @@ A text such as 4.100 can mean 4.1 or 4100. The evidence is, in this order: other
 values that a model or study expects, and a comma between the fields. Without any, the user is asked.
 """
 
-from __future__ import annotations
-
 import heapq
 import zlib
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Finds the encoding of a text file."""
 
-from __future__ import annotations
-
 import codecs
 import re
 

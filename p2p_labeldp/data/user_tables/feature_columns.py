@@ -6,8 +6,6 @@ out, each with a note: hidden ones, those that never change, identifiers, and th
 asked where only the owner of the table can know the answer: numbers mixed with words, and mostly empty columns.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import numpy as np

@@ -3,8 +3,6 @@
 File names are not reliable: a table saved as ``.xls`` is often text or a web page.
 """
 
-from __future__ import annotations
-
 import gzip
 import io
 import re

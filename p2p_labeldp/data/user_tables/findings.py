@@ -1,7 +1,5 @@
 """Remarks and questions about a table, with the option that settles each."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

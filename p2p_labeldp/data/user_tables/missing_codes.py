@@ -1,7 +1,5 @@
 """Finds numbers that mean a missing value, such as 999 for an unknown age."""
 
-from __future__ import annotations
-
 import numpy as np
 
 from p2p_labeldp.data.user_tables.column_readings import Floats

@@ -3,8 +3,6 @@
 ``number_column`` decides on a reading, and ``known_numbers`` applies a saved one. Both give the notes of ``_notes``.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from typing import TypeAlias

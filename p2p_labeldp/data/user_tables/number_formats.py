@@ -3,8 +3,6 @@
 ``number`` reads one text once the decimal sign is known. ``signs`` collects evidence for a column's decimal sign.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable

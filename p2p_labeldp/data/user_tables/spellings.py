@@ -3,8 +3,6 @@
 No result depends on the order in which the texts are given, because that is the order of the rows.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Reads files of statistics programs and of data frames: SPSS, Stata, SAS, Parquet and Feather."""
 
-from __future__ import annotations
-
 import io
 import re
 import tempfile

@@ -1,7 +1,5 @@
 """Reads a table from a file of any kind."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from p2p_labeldp.data.user_tables.choices import Choices

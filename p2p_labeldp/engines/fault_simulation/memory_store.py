@@ -1,7 +1,5 @@
 """State of a peer or learner in memory, with the same rules as the state files of ``network.store``."""
 
-from __future__ import annotations
-
 from p2p_labeldp.events import Event, Flipped
 from p2p_labeldp.protocol import stored_events
 from p2p_labeldp.protocol.peer.label_ledger import Ledger

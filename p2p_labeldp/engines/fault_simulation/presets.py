@@ -1,7 +1,5 @@
 """Draws the faults of a scenario. A preset has a fixed list of kinds of faults; ``any`` draws from all kinds."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Draws a small round and its faults from a seed."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 

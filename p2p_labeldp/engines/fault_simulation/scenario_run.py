@@ -1,7 +1,5 @@
 """Simulates a round with injected faults, and checks the protocol's invariants."""
 
-from __future__ import annotations
-
 import itertools
 import random
 from collections import Counter

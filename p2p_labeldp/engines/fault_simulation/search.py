@@ -1,7 +1,5 @@
 """Runs the scenarios of many seeds, and reduces failing ones to the faults that make them fail."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """A scenario in which peers add up masked counts, and the invariants of such a round."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Engine ``processes``: runs each peer as an operating-system process. The entry point is ``launcher.play``."""
 
-from __future__ import annotations
-
 import sys
 
 from p2p_labeldp.engines import table

@@ -1,7 +1,5 @@
 """Hands the peers' data from the launcher to the ``zygote``. The launcher need not import the zygote and aiohttp."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -4,8 +4,6 @@ The needs of one peer were measured. A test compares them with a round of real p
 limit: with more peers the phases are longer (``phase_lengths``).
 """
 
-from __future__ import annotations
-
 import sys
 from dataclasses import dataclass
 

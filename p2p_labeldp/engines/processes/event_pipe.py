@@ -6,8 +6,6 @@ of the writer, a mark for the first, middle or last piece, and some bytes. Piece
 lines of other writers can be between them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import select

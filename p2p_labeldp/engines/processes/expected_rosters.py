@@ -5,8 +5,6 @@ processes start. The learner takes over these plans, and the zygote checks their
 still checks its own roster: the check is a function of the same numbers, so its result is already in a cache.
 """
 
-from __future__ import annotations
-
 import msgspec
 import numpy as np
 

@@ -17,8 +17,6 @@ If most are silent, the whole run is stopped or starved, and the launcher waits.
 computer count for nothing.
 """
 
-from __future__ import annotations
-
 import logging
 import math
 import os

@@ -6,8 +6,6 @@ it with a listening socket, so that two runs at the same time use different addr
 127.0.0.1, such as macOS, the peers share this address and get different ports.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 from dataclasses import dataclass

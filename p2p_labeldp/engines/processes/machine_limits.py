@@ -5,8 +5,6 @@ parent group; the part that is in use is subtracted. ``root`` replaces ``/`` in 
 are unknown.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import re

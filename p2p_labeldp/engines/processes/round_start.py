@@ -1,7 +1,5 @@
 """Starts a round of processes when every peer listens or after a timeout, and gives up on peers that stay silent."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

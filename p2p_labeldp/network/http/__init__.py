@@ -11,8 +11,6 @@
 The signatures are those of ``crypto.http_signatures``. Neither side passes on data that does not verify.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.network.http.client import HttpClient, Refused
 from p2p_labeldp.network.http.conventions import CONTENT_TYPE, MAX_BODY_BYTES, ROUTE
 from p2p_labeldp.network.http.rate_limit import Rate

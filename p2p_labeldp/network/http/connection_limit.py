@@ -1,7 +1,5 @@
 """Limits how many connections a process opens at once, in total and per address."""
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools

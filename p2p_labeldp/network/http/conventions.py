@@ -1,7 +1,5 @@
 """Route, content types and size limits that client and server share."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from multidict import CIMultiDictProxy

@@ -1,7 +1,5 @@
 """Looks up each host name once, and keeps its addresses until a request to it fails."""
 
-from __future__ import annotations
-
 import asyncio
 import ipaddress
 import socket

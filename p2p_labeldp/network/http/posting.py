@@ -1,7 +1,5 @@
 """Sends one HTTP POST with aiohttp and reads the response. Knows nothing about signatures."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import sys

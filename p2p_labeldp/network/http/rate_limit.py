@@ -5,8 +5,6 @@ bucket is one number, the time at which it will be full again (*generic cell rat
 are not stored.
 """
 
-from __future__ import annotations
-
 import math
 from collections import OrderedDict
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ asks members of its cluster first, then the peers nearest to the rendezvous poin
 look for. A named peer is only an address to ask; its cluster is not trusted.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Collection
 

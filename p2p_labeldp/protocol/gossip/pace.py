@@ -7,8 +7,6 @@ If joining can end early, the learner sends the members' records with the roster
 before the join deadline.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 

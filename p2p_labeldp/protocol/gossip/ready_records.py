@@ -11,8 +11,6 @@ arrived. If only p of s members answer, at least h members hold an answer with p
 of members that are not ready also count toward h. ``accounting.planning`` has the roster's delta for both cases.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from contextlib import suppress
 

@@ -13,8 +13,6 @@ closest-pair problem, 1997, lemma 2.5). To hide the record of another peer, an a
 before it creates its own record.
 """
 
-from __future__ import annotations
-
 import hashlib
 import random
 import struct

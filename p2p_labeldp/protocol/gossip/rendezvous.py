@@ -8,8 +8,6 @@ need are collected by the hubs: each member has all of them after two visits. An
 point. So each peer asks a hub only a few times, and also asks other members.
 """
 
-from __future__ import annotations
-
 import hashlib
 import math
 from collections.abc import Collection, Iterable

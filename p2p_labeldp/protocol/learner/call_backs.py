@@ -4,8 +4,6 @@ An attacker can name any address. Therefore few calls are open at once, the next
 address gets only a few in each gossip period. A failed call is not repeated: the peer asks again.
 """
 
-from __future__ import annotations
-
 import collections
 import random
 from collections.abc import Callable

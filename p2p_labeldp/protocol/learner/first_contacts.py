@@ -5,8 +5,6 @@ tried only a few times, and the next one is chosen at random. So invalid address
 them out of the round.
 """
 
-from __future__ import annotations
-
 import random
 
 from p2p_labeldp.protocol.address import Address

@@ -1,7 +1,5 @@
 """Peer records of all clusters that a learner knows. They determine the members of each roster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from p2p_labeldp.errors import AuthenticationFailed

@@ -1,7 +1,5 @@
 """Exchange phase of a peer: it answers label requests, requests one label, and at the end signs a ready record."""
 
-from __future__ import annotations
-
 from p2p_labeldp.events import Outcome, Reason
 from p2p_labeldp.protocol.gossip.dissemination import Dissemination
 from p2p_labeldp.protocol.messages import Answer, Ask, Done, Message, Probe, Refusal

@@ -18,8 +18,6 @@ the peer has a budget for all of them together. A sum counts with its epsilon, a
 A budget applies to the first release too, so the order of the releases does not matter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from decimal import Decimal

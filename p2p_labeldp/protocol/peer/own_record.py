@@ -1,7 +1,5 @@
 """The signed record by which others know a peer, and its announcement after a restart at another address."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from p2p_labeldp.events import SHORT_ID

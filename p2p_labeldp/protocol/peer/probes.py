@@ -18,8 +18,6 @@ Whom a peer calls, and when, must not depend on its selection:
               And at most ``tolerated_silence`` probed members may lack a ready record: their labels are in no report
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from p2p_labeldp.accounting.probes import number_of_probes, tolerated_silence

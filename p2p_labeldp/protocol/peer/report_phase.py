@@ -1,7 +1,5 @@
 """Last two phases of a peer: it collects ready records, and then reports or abstains."""
 
-from __future__ import annotations
-
 from p2p_labeldp.errors import ProtocolError
 from p2p_labeldp.events import Outcome, Reason, Tallied
 from p2p_labeldp.protocol import report

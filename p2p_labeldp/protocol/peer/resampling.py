@@ -13,8 +13,6 @@ Source: Esfandiari, Mirrokni, Syed, Vassilvitskii, "Label differential privacy v
 Algorithm 2.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from enum import Enum, auto

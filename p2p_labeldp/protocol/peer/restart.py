@@ -19,8 +19,6 @@ The peer keeps its earlier random choices and its flipped label. It skips the st
 restart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

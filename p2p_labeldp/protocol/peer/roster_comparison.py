@@ -1,7 +1,5 @@
 """Detects a learner that signs two rosters for one cluster, or two timetables, and spreads the proof."""
 
-from __future__ import annotations
-
 from p2p_labeldp.events import Reason
 from p2p_labeldp.protocol import roster
 from p2p_labeldp.protocol import timetable as timetables

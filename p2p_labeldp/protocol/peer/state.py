@@ -14,8 +14,6 @@ The label affects only the content of sealed answers. It does not affect whether
 length.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum, auto
 

@@ -1,7 +1,5 @@
 """The times of a peer's requests, as shares of the exchange phase. ``protocol.retries`` has the rule for repeating."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

@@ -13,8 +13,6 @@ over all rounds and runs that use the same data.
 These decisions do not depend on the peer's data.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 

@@ -9,8 +9,6 @@ At the end each summed member has an accepted report and gets a receipt. The lab
 noisy counts of its cluster, so that any model can be trained.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Derives the vectors and parameters of a round of masked counts from its manifest and a roster."""
 
-from __future__ import annotations
-
 from p2p_labeldp.errors import ClusterTooSmall, ConfigurationError
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.manifest import OpenedManifest

@@ -11,8 +11,6 @@ The peer stores that secret before it sends its record, and erases it with its o
 later cannot unmask the vector.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp import randomness
 from p2p_labeldp.accounting import masked_sums
 from p2p_labeldp.errors import PrivacyError, ProtocolError

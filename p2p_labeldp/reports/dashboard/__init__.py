@@ -7,8 +7,6 @@
 - ``server``: sends the page, and its changes as server-sent events
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.reports.dashboard.board import Board, Kind
 from p2p_labeldp.reports.dashboard.server import Dashboard, serving
 

@@ -9,8 +9,6 @@ reveals the same. Labels are never read. The texts of refused messages are not r
 requesting peer's name or text from unknown senders.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from enum import StrEnum
 from typing import Any

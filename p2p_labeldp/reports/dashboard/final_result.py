@@ -1,7 +1,5 @@
 """The result that the dashboard shows when the round is over."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

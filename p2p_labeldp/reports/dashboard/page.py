@@ -3,8 +3,6 @@
 Its Content-Security-Policy allows only this style sheet and script, by their digests, and events from the same server.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Memory is the proportional set size: a page shared by n processes counts as 1/n 
 peers share most of their memory. If the kernel does not report it, there is no memory value.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections import defaultdict

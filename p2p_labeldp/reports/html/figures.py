@@ -1,7 +1,5 @@
 """Figures of the report page, each with a description for screen readers."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """Fills the templates of the HTML pages, and formats their numbers."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Sequence
 from importlib import resources

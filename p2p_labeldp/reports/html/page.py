@@ -4,8 +4,6 @@ The page only has totals, sizes and times (see ``saved_run``). So it can be show
 took place. Its first lines are in ``templates/summary.html``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from p2p_labeldp.mechanisms import kinds

@@ -1,7 +1,5 @@
 """The section of the report page about one run: the values for ``templates/run.html``."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from pathlib import PurePath

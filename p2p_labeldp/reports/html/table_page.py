@@ -4,8 +4,6 @@ The page shows counts and cell texts of the table. It omits notes that depend on
 numbers, so it can be shown to anyone who may see the features.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from p2p_labeldp.data.user_tables import Look

@@ -3,8 +3,6 @@
 Upper bounds are rounded up, measured lower bounds down.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from decimal import ROUND_FLOOR, Decimal

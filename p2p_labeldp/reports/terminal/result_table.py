@@ -1,7 +1,5 @@
 """One run's result for the terminal, with the verdict first. Epsilons and deltas are rounded up."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import IO

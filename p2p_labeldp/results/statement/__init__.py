@@ -20,8 +20,6 @@ their times if the engine has a clock. The learner sees these reports as well, a
 The same holds for the digest of the model, which is fitted to the reports alone.
 """
 
-from __future__ import annotations
-
 from p2p_labeldp.results.statement.check_result import Check, Status
 from p2p_labeldp.results.statement.content import Engine
 from p2p_labeldp.results.statement.creation import StatementInputs, files

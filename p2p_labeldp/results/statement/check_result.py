@@ -1,7 +1,5 @@
 """Result of one check: passed, failed or not checked."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

@@ -7,8 +7,6 @@ writes them, and infinity as ``"inf"``. So the layout of the file does not matte
 message.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Creates a run's statement of its guarantee, and the evidence for it: signed manifest, rosters and receipts."""
 
-from __future__ import annotations
-
 import hashlib
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Compares the files of a run with its statement: configuration, result, events, reports and model."""
 
-from __future__ import annotations
-
 import csv
 import hashlib
 import json

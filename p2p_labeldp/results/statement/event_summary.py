@@ -1,7 +1,5 @@
 """Digest and totals of a run's events, from one pass over ``facts.jsonl``."""
 
-from __future__ import annotations
-
 import hashlib
 from collections import Counter
 from collections.abc import Iterable

@@ -8,8 +8,6 @@ Version 0.1.0 left late members out (``accounting.planning``). Its statements ar
 corrected epsilons are printed beside the stated ones.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from itertools import zip_longest

@@ -4,8 +4,6 @@ Nothing in the file is trusted. No file can show whether random choices were ran
 whether the learner deleted what it must delete.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from contextlib import suppress

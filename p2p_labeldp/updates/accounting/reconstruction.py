@@ -17,8 +17,6 @@ Source: Bhowmick et al., arXiv 1812.00984, section 2. The tighter bound and the 
 this project.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ As in the engine for labels, peers get only their own example and the learner's 
 When the launcher ends, all its processes end.
 """
 
-from __future__ import annotations
-
 import time
 
 import msgspec

@@ -1,7 +1,5 @@
 """Runs rounds of masked updates, as arrays or on the virtual network. A seed gives the same model on both."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Engine that runs the state machines of all peers on a simulated network. The same seed gives the same events."""
 
-from __future__ import annotations
-
 import hashlib
 import random
 from functools import partial

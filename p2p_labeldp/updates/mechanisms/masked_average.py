@@ -9,8 +9,6 @@ against it too. ``accounting.gaussian_shares`` computes the continuous Gaussian 
 the honest peers' discrete noise.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

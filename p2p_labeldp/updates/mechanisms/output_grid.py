@@ -10,8 +10,6 @@ spacing of doubles. The probabilities of a coordinate's values can still differ 
 Gaussian noise on sums is exact instead: see ``noise_grid``.
 """
 
-from __future__ import annotations
-
 import math
 
 import numpy as np

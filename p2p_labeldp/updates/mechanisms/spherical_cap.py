@@ -21,8 +21,6 @@ Source: Bhowmick et al., arXiv 1812.00984. The logarithmic forms are derived in 
 arithmetic.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

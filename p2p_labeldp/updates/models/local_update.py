@@ -10,8 +10,6 @@ Source: Bhowmick et al., arXiv 1812.00984, section 4; McMahan et al., "Communica
 networks", 2017 (several local steps).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import numpy as np

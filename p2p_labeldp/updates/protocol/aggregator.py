@@ -24,8 +24,6 @@ again. If an update never arrives again, or belonged to a round that was over be
 ledger contains it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 from collections.abc import Iterable

@@ -26,8 +26,6 @@ restarted peer therefore repeats its choices for the same round, and another mod
 refuses a second model for one round (``update_ledger``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import Enum, auto
 from typing import Protocol

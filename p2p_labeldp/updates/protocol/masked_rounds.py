@@ -6,8 +6,6 @@ only among peers that updated the same model. Each round has new mask keys, beca
 Only the virtual engine can run this protocol, because it has no exchange of public keys and saves no state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
