@@ -1,7 +1,7 @@
 """Builds the report page of one or several runs: one HTML file without scripts that loads nothing and can be printed.
 
 The page only has totals, sizes and times (see ``saved_run``). So it can be shown to anyone who may know that the round
-took place. Its first lines are in ``templates/summary.html``.
+took place. Its first lines are in ``templates/first_lines.html``.
 """
 
 from collections.abc import Sequence
