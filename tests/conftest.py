@@ -85,7 +85,7 @@ def own_state(monkeypatch, tmp_path_factory):
 SIZES = (5, 12, 23, 40)  # unequal; the first is the minimum size of a cluster
 
 
-def make_study(*, seed=0, sizes=SIZES, labels=None, topology_seed=None, degree=4, **terms):
+def make_round(*, seed=0, sizes=SIZES, labels=None, topology_seed=None, degree=4, **terms):
     """Returns a local round of synthetic peers in random order, with clusters around (0, 0), (20, 0), ...
 
     With two classes, the label says whether the second feature is positive. With more classes, it is the quantile group
@@ -131,9 +131,9 @@ def _labels(feature, noise, num_classes):
 
 
 @pytest.fixture(scope="session")
-def study_of():
-    """Returns ``make_study``."""
-    return make_study
+def round_of():
+    """Returns ``make_round``."""
+    return make_round
 
 
 @pytest.fixture

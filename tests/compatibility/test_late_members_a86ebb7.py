@@ -64,8 +64,8 @@ def _earlier_learner(monkeypatch):
     ("limit", "end"),
     [(None, (Outcome.REPORTED, None)), (2.1, (Outcome.REPORTED, None)), (TARGET, (Outcome.REFUSED, Reason.POLICY))],
 )
-def test_a_peer_accepts_an_earlier_roster_unless_its_true_epsilon_is_above_the_peers_limit(study_of, limit, end):
-    study = study_of(seed=3, sizes=(SIZE,), target_epsilon=TARGET)
+def test_a_peer_accepts_an_earlier_roster_unless_its_true_epsilon_is_above_the_peers_limit(round_of, limit, end):
+    study = round_of(seed=3, sizes=(SIZE,), target_epsilon=TARGET)
     scene = Scene(study, own=lambda _, party: dataclasses.replace(party, policy=Policy(epsilon=limit))).play()
     assert scene.ends() == dict.fromkeys(range(SIZE), end)
     (signed,) = scene.collector.rosters.values()

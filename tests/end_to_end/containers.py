@@ -354,7 +354,7 @@ def main() -> int:
     given = parser.parse_args()
     length = study_round(peers=given.peers, seed=given.seed)
     print(
-        f"study of {given.peers} containers, seed {given.seed}: the virtual engine's transcript, {length} facts",
+        f"{given.peers} containers, seed {given.seed}: the virtual engine's transcript, {length} events",
         flush=True,
     )
     services = [shard_host(i) for i in range(given.peers)]

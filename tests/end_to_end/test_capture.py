@@ -160,8 +160,8 @@ def read(directory):
 
 
 @pytest.fixture(scope="module")
-def captures(study_of, tmp_path_factory):
-    study = study_of(seed=8, sizes=SIZES, flip_probability=FLIP)
+def captures(round_of, tmp_path_factory):
+    study = round_of(seed=8, sizes=SIZES, flip_probability=FLIP)
     study = dataclasses.replace(study, simulated_clock=True)
     place = tmp_path_factory.mktemp("taps")
 

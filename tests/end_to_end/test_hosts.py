@@ -91,8 +91,8 @@ def played(study, hosts, seed):
             process.stdout.close()
 
 
-def test_hosts_with_latency_and_packet_loss_give_the_same_round_as_the_virtual_engine(study_of):
-    study = study_of(seed=3, sizes=SIZES, **UNHURRIED)
+def test_hosts_with_latency_and_packet_loss_give_the_same_round_as_the_virtual_engine(round_of):
+    study = round_of(seed=3, sizes=SIZES, **UNHURRIED)
     with Hosts(len(study) + 1, delay=DELAY, loss=LOSS, seed=3) as hosts:
         assert round_trip(hosts) >= 2 * DELAY
         transcript = events.transcript(played(study, hosts, 3))

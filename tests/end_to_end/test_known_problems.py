@@ -64,8 +64,8 @@ def restarted(study, *, loses):
 
 
 @pytest.fixture(scope="module")
-def twelve(study_of):
-    return study_of(seed=3, sizes=(PEERS,))
+def twelve(round_of):
+    return round_of(seed=3, sizes=(PEERS,))
 
 
 def test_1_after_a_restart_of_all_peers_one_with_an_older_clock_is_known_within_two_gossip_periods(twelve):
@@ -137,7 +137,7 @@ async def test_4_a_message_is_processed_once_even_after_more_messages_than_the_c
 # -- 5: a POST that is sent twice -----------------------------------------------------------------------------------
 
 
-def test_5_after_a_lost_answer_a_repeated_label_request_gets_the_same_bytes(study_of):
+def test_5_after_a_lost_answer_a_repeated_label_request_gets_the_same_bytes(round_of):
     given, lost = collections.defaultdict(list), set()
 
     def tamper(machine, message, sender, reply):
@@ -148,7 +148,7 @@ def test_5_after_a_lost_answer_a_repeated_label_request_gets_the_same_bytes(stud
                 return Refusal("lost", retry=True)  # a broken connection, as the requesting peer sees it
         return reply
 
-    scene = Scene(study_of(seed=5, sizes=(12,)), tamper=tamper).play()
+    scene = Scene(round_of(seed=5, sizes=(12,)), tamper=tamper).play()
     assert len(lost) == 12
     assert all(len(replies) >= 2 and len(set(replies)) == 1 for replies in given.values())
     counts = collections.Counter(type(fact) for fact in scene.network.facts)
@@ -160,9 +160,9 @@ def test_5_after_a_lost_answer_a_repeated_label_request_gets_the_same_bytes(stud
 
 
 @pytest.mark.processes
-def test_6_peers_that_selected_a_suspended_member_abstain_and_the_round_ends_in_time(study_of):
+def test_6_peers_that_selected_a_suspended_member_abstain_and_the_round_ends_in_time(round_of):
     deadlines = Deadlines(join=16.0, exchange=26.0, closing=32.0, report=34.0)
-    study = study_of(seed=7, sizes=(12,), deadlines=deadlines, gossip_period=0.4, tolerated_loss=0.5)
+    study = round_of(seed=7, sizes=(12,), deadlines=deadlines, gossip_period=0.4, tolerated_loss=0.5)
     drawn = {fact.peer: fact.mate for fact in virtual.play(study).facts if isinstance(fact, Asked)}
     mate, _ = collections.Counter(mate for peer, mate in drawn.items() if peer != mate).most_common(1)[0]
     joined, ended, stopped = set(), set(), []
@@ -215,8 +215,8 @@ def late_by_two_rounds(study, nonces):
     return Scene(study, nonce=nonces[-1], tamper=tamper).play()
 
 
-def test_7_an_answer_that_arrives_two_rounds_late_is_refused_by_the_round_in_the_sealed_bytes(study_of):
-    study = study_of(seed=5, sizes=(12,))
+def test_7_an_answer_that_arrives_two_rounds_late_is_refused_by_the_round_in_the_sealed_bytes(round_of):
+    study = round_of(seed=5, sizes=(12,))
     nonces = [bytes([i]) * 16 for i in range(3)]
     assert set(late_by_two_rounds(study, nonces).ends().values()) == {BAD_BOX}
     assert set(late_by_two_rounds(study, nonces[:1]).ends().values()) == {REPORTED}  # the control: the same round

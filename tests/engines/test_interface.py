@@ -10,11 +10,11 @@ from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.protocol.peer.policy import Policy
 
 
-def test_a_policy_reaches_every_peer_unchanged(study_of):
+def test_a_policy_reaches_every_peer_unchanged(round_of):
     policy = Policy(
         epsilon=1.0, local_epsilon=3.0, colluders=2, colluder_epsilon=2.0, classes=("a",), learner=bytes(32)
     )
-    local = dataclasses.replace(study_of(sizes=(5,)), policy=policy)
+    local = dataclasses.replace(round_of(sizes=(5,)), policy=policy)
     places = [("127.0.0.1", 1 + i) for i in range(5)]
     ids = [bytes([i]) * 32 for i in range(5)]
     specs = peer_specs(local, secrets=[None] * 5, ids=ids, places=places, learner=Address(bytes(32), "l", 1))
@@ -23,8 +23,8 @@ def test_a_policy_reaches_every_peer_unchanged(study_of):
     assert {of_study(spec, transparent_keys(b"x")).policy for spec in arrived} == {policy}
 
 
-def test_without_a_seed_every_peer_has_only_a_new_secret(study_of):
-    local = study_of(sizes=(5,))
+def test_without_a_seed_every_peer_has_only_a_new_secret(round_of):
+    local = round_of(sizes=(5,))
     unseeded = dataclasses.replace(local, seed=None)
     assert draw_secrets(local) == [None] * 5
     first, second = draw_secrets(unseeded), draw_secrets(unseeded)

@@ -10,8 +10,8 @@ from p2p_labeldp.events import Ended, Outcome
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(study_of, seed):
-    local = study_of(seed=seed, **({"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}))
+def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(round_of, seed):
+    local = round_of(seed=seed, **({"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}))
     transcript, reports = on_arrays(local)
     again, machine_reports, features = on_machines(local)
     assert again == transcript
@@ -24,8 +24,8 @@ def test_a_seed_gives_one_transcript_one_set_of_reports_and_one_accuracy(study_o
 
 @pytest.mark.parametrize("terms", [{"flip_probability": 0.6}, {"target_epsilon": 1.0}])
 @pytest.mark.parametrize(("num_classes", "seed"), [(3, 0), (10, 2)])
-def test_more_than_two_classes_give_the_same_reports(study_of, num_classes, seed, terms):
-    local = study_of(seed=seed, classes=tuple(map(str, range(num_classes))), **terms)
+def test_more_than_two_classes_give_the_same_reports(round_of, num_classes, seed, terms):
+    local = round_of(seed=seed, classes=tuple(map(str, range(num_classes))), **terms)
     assert len(np.unique(local.labels)) == num_classes
     transcript, reports = on_arrays(local)
     again, machine_reports, features = on_machines(local)
@@ -35,10 +35,10 @@ def test_more_than_two_classes_give_the_same_reports(study_of, num_classes, seed
     assert accuracy(local, features, machine_reports) == accuracy(local, local.features, reports)
 
 
-def test_another_seed_gives_another_transcript(study_of):
+def test_another_seed_gives_another_transcript(round_of):
     transcripts = []
     for seed in (0, 1):
-        local = study_of(seed=seed, topology_seed=5)
+        local = round_of(seed=seed, topology_seed=5)
         transcript, reports, _ = on_machines(local)
         assert transcript == on_arrays(local)[0]
         transcripts.append((transcript, reports))
@@ -46,8 +46,8 @@ def test_another_seed_gives_another_transcript(study_of):
     assert transcripts[0][1] != transcripts[1][1]
 
 
-def test_first_contacts_and_latency_do_not_change_the_round(study_of):
-    expected = on_arrays(study_of(seed=3))
-    assert on_machines(study_of(seed=3, topology_seed=8))[:2] == expected
-    slow = virtual.play(study_of(seed=3), latency=(0.05, 0.2))
+def test_first_contacts_and_latency_do_not_change_the_round(round_of):
+    expected = on_arrays(round_of(seed=3))
+    assert on_machines(round_of(seed=3, topology_seed=8))[:2] == expected
+    slow = virtual.play(round_of(seed=3), latency=(0.05, 0.2))
     assert events.transcript(slow.facts) == expected[0]

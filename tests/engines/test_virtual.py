@@ -41,24 +41,24 @@ def hashes(monkeypatch):
     return lambda: [network.trace_hash for network in networks]
 
 
-def test_the_same_seed_gives_the_same_trace_and_another_seed_another_one(study_of, hashes):
+def test_the_same_seed_gives_the_same_trace_and_another_seed_another_one(round_of, hashes):
     for seed in (7, 7, 8):
-        virtual.play(study_of(seed=seed, topology_seed=7))
+        virtual.play(round_of(seed=seed, topology_seed=7))
     first, again, other = hashes()
     assert first == again != other
 
 
-def test_the_trace_depends_on_latency_and_gossip_period(study_of, hashes):
-    virtual.play(study_of(seed=7))
-    virtual.play(study_of(seed=7), latency=(0.002, 0.02))
-    virtual.play(study_of(seed=7, gossip_period=1.1))
+def test_the_trace_depends_on_latency_and_gossip_period(round_of, hashes):
+    virtual.play(round_of(seed=7))
+    virtual.play(round_of(seed=7), latency=(0.002, 0.02))
+    virtual.play(round_of(seed=7, gossip_period=1.1))
     assert len(set(hashes())) == 3
 
 
 SCRIPT = """
 import sys
 sys.path[:0] = [{tests!r}]
-from conftest import make_study
+from conftest import make_round
 from p2p_labeldp.network import virtual
 networks = []
 class Remembered(virtual.VirtualNetwork):
@@ -66,21 +66,21 @@ class Remembered(virtual.VirtualNetwork):
         super().__init__(**terms)
         networks.append(self)
 virtual.VirtualNetwork = Remembered
-virtual.play(make_study(seed=7, sizes=(5, 12)))
+virtual.play(make_round(seed=7, sizes=(5, 12)))
 print(networks[0].trace_hash)
 """
 
 
-def test_a_fresh_process_repeats_the_trace(study_of, hashes):
-    virtual.play(study_of(seed=7, sizes=(5, 12)))
+def test_a_fresh_process_repeats_the_trace(round_of, hashes):
+    virtual.play(round_of(seed=7, sizes=(5, 12)))
     script = SCRIPT.format(tests=str(Path(__file__).parents[1]))
     environment = {"PYTHONPATH": str(PACKAGE.parent), "PYTHONHASHSEED": "12345", "OPENBLAS_NUM_THREADS": "1"}
     done = subprocess.run([sys.executable, "-c", script], env=environment, capture_output=True, text=True, check=True)
     assert [done.stdout.strip()] == hashes()
 
 
-def test_all_peers_of_a_round_report(study_of):
-    local = study_of(seed=3)
+def test_all_peers_of_a_round_report(round_of):
+    local = round_of(seed=3)
     played = virtual.play(local)
     outcomes = collections.Counter(event.outcome for event in played.facts if isinstance(event, Ended))
     assert outcomes == {Outcome.REPORTED: 80}
@@ -92,8 +92,8 @@ def test_all_peers_of_a_round_report(study_of):
     assert played.seconds == {"join": 16.0, "exchange": 8.0, "closing": 8.0, "report": 8.0}
 
 
-def test_a_flipped_label_is_not_among_the_events_of_a_run(study_of):
-    played = virtual.play(study_of(seed=3, sizes=(10,)))
+def test_a_flipped_label_is_not_among_the_events_of_a_run(round_of):
+    played = virtual.play(round_of(seed=3, sizes=(10,)))
     assert not any(isinstance(event, Flipped) for event in played.facts)
     assert sum(isinstance(event, Accepted) for event in played.facts) == 10
     assert sum(isinstance(event, Reported) for event in played.facts) == 10
@@ -273,7 +273,7 @@ def test_the_clock_stops_at_the_end_of_a_run():
 # -- the distribution of selected members -----------------------------------------------------------------------------
 
 
-def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(study_of):
+def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(round_of):
     """Chi-square test over the selected members in 150 rounds. It fails with probability 1e-6.
 
     One test pools by (index of the selected member - own index) mod s, the other by the index of the selected member.
@@ -281,7 +281,7 @@ def test_the_selected_member_is_uniform_over_the_cluster_with_the_peer_itself(st
     """
     shifts, places = (collections.defaultdict(collections.Counter) for _ in range(2))
     for seed in range(150):
-        local = study_of(seed=seed, sizes=(5, 11), quorum=16)
+        local = round_of(seed=seed, sizes=(5, 11), quorum=16)
         clusters = Clustering.from_payload(local.terms.clustering).assign(local.features)
         members = [np.flatnonzero(clusters == c).tolist() for c in (0, 1)]
         asked = [event for event in virtual.play(local).facts if isinstance(event, Asked)]

@@ -36,26 +36,26 @@ def test_conditions_of_zero_change_neither_the_hash_nor_the_result():
     assert run(*zeros).result.conditions is None
 
 
-def test_requests_and_replies_are_lost_and_delayed_as_configured(study_of, monkeypatch):
+def test_requests_and_replies_are_lost_and_delayed_as_configured(round_of, monkeypatch):
     """Of over 1,000 messages. Each tolerance is more than five standard errors, so the test fails for 1 seed in 1e6."""
     lost, latencies = [], []
     for name, seen in (("lost", lost), ("latency", latencies)):
         draw = getattr(Links, name)
         monkeypatch.setattr(Links, name, lambda *given, d=draw, s=seen: s.append(d(*given)) or s[-1])
-    played = virtual.play(replace(study_of(seed=2, sizes=(50,)), conditions=Conditions(message_loss=0.2, delay=0.3)))
+    played = virtual.play(replace(round_of(seed=2, sizes=(50,)), conditions=Conditions(message_loss=0.2, delay=0.3)))
     assert len(lost) == played.messages > 1000
     assert statistics.fmean(lost) == pytest.approx(0.2, abs=0.07)
     assert statistics.fmean(latencies) == pytest.approx(0.31, abs=0.05)
 
 
-def test_a_peer_that_never_gets_the_manifest_ends_as_unreachable(study_of):
-    played = virtual.play(replace(study_of(seed=2, sizes=(5,)), conditions=Conditions(message_loss=0.999)))
+def test_a_peer_that_never_gets_the_manifest_ends_as_unreachable(round_of):
+    played = virtual.play(replace(round_of(seed=2, sizes=(5,)), conditions=Conditions(message_loss=0.999)))
     assert not any(isinstance(event, Joined) for event in played.facts)
     assert [event.outcome for event in played.facts if isinstance(event, Ended)] == [Outcome.UNREACHABLE] * 5
 
 
-def test_a_seed_repeats_the_losses(study_of):
-    local = replace(study_of(seed=2, sizes=(8,)), conditions=Conditions(message_loss=0.1, delay=0.1, leaving=0.2))
+def test_a_seed_repeats_the_losses(round_of):
+    local = replace(round_of(seed=2, sizes=(8,)), conditions=Conditions(message_loss=0.1, delay=0.1, leaving=0.2))
     assert virtual.play(local).facts == virtual.play(local).facts
 
 

@@ -25,8 +25,8 @@ LEARNER, ROUND_SECRET = Keys(b"L" * 32), b"R" * 32
 
 
 @pytest.fixture
-def terms(study_of):
-    return study_of().terms.slowed(100)
+def terms(round_of):
+    return round_of().terms.slowed(100)
 
 
 def manifest_of(parameters, *, age=0.0):

@@ -78,10 +78,10 @@ async def test_client_and_server_can_use_tls(tmp_path):
 
 
 @on_own_clock
-async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, study_of):
+async def test_a_round_with_tls_equals_that_of_the_virtual_engine(tmp_path, round_of):
     both = loaded(tmp_path)
     phases = {"deadlines": Deadlines(join=8.0, exchange=20.0, closing=26.0, report=28.0), "gossip_period": 0.3}
-    local = study_of(seed=1, sizes=(4,), **phases)
+    local = round_of(seed=1, sizes=(4,), **phases)
     heard, listens = [], asyncio.get_running_loop().create_future()
     places = [(HOST, port) for port in free_ports(len(local))]
 

@@ -119,9 +119,9 @@ UNENROLLED = {
 }
 
 
-def intruded(study_of, brings):
+def intruded(round_of, brings):
     """A round with an allowlist in which one peer without enrolment behaves as if it were enrolled."""
-    study = study_of(seed=5, sizes=(12,), enrolment_key=KEY.peer_id, minimum_size=6)
+    study = round_of(seed=5, sizes=(12,), enrolment_key=KEY.peer_id, minimum_size=6)
 
     def own(ordinal, party):
         me = party.keys.peer_id
@@ -137,8 +137,8 @@ def intruded(study_of, brings):
 
 
 @pytest.mark.parametrize("brings", UNENROLLED)
-def test_a_peer_without_enrolment_is_in_no_roster_and_the_others_report(study_of, brings):
-    scene = intruded(study_of, UNENROLLED[brings])
+def test_a_peer_without_enrolment_is_in_no_roster_and_the_others_report(round_of, brings):
+    scene = intruded(round_of, UNENROLLED[brings])
     assert scene.ids[INTRUDER] not in scene.collector.rosters[0].members
     ends = scene.ends()
     assert ends.pop(INTRUDER)[0] is not Outcome.REPORTED
@@ -149,27 +149,27 @@ def test_a_peer_without_enrolment_is_in_no_roster_and_the_others_report(study_of
 
 
 @pytest.mark.parametrize("brings", UNENROLLED)
-def test_without_the_check_of_enrolments_it_is_in_the_roster(study_of, monkeypatch, brings):
+def test_without_the_check_of_enrolments_it_is_in_the_roster(round_of, monkeypatch, brings):
     monkeypatch.setattr(admission, "check", lambda *_, **__: None)
-    scene = intruded(study_of, UNENROLLED[brings])
+    scene = intruded(round_of, UNENROLLED[brings])
     assert scene.ends() == dict.fromkeys(range(12), REPORTED)
 
 
-def test_peers_refuse_a_roster_with_a_member_that_is_not_enrolled(study_of, monkeypatch):
+def test_peers_refuse_a_roster_with_a_member_that_is_not_enrolled(round_of, monkeypatch):
     """Only the learner's check is off. Each peer checks the enrolments itself."""
     from p2p_labeldp.protocol.learner import peer_discovery as gathering
 
     unchecked = gathering.open_record
     monkeypatch.setattr(gathering, "open_record", lambda *a, **k: unchecked(*a, **{**k, "enrolment_key": None}))
-    scene = intruded(study_of, UNENROLLED["nothing"])
+    scene = intruded(round_of, UNENROLLED["nothing"])
     assert scene.ids[INTRUDER] in scene.collector.rosters[0].members
     ends = scene.ends()
     assert {ends[i] for i in range(12) if i != INTRUDER} == {(Outcome.REFUSED, Reason.ROSTER_MISMATCH)}
     assert {event.peer for event in scene.facts(Committed)} <= {INTRUDER}
 
 
-def test_a_round_with_enrolments_differs_from_an_open_one_only_in_its_records(study_of):
-    study = study_of(seed=5, sizes=(12,))
+def test_a_round_with_enrolments_differs_from_an_open_one_only_in_its_records(round_of):
+    study = round_of(seed=5, sizes=(12,))
     usual = Scene(study).play()
-    listed = intruded(study_of, lambda me, _: enrol(me, KEY))
+    listed = intruded(round_of, lambda me, _: enrol(me, KEY))
     assert collections.Counter(listed.ends().values()) == collections.Counter(usual.ends().values())

@@ -108,8 +108,8 @@ def reports(scene):
     return scene.play().ends()[PEER][0] is Outcome.REPORTED
 
 
-def a_study(study_of, seed):
-    return study_of(seed=seed, sizes=(SIZE,), tolerated_loss=0.2)  # the others go on without the peer
+def a_study(round_of, seed):
+    return round_of(seed=seed, sizes=(SIZE,), tolerated_loss=0.2)  # the others go on without the peer
 
 
 @pytest.fixture
@@ -119,26 +119,26 @@ def no_probes(monkeypatch):
 
 
 @pytest.mark.parametrize("arrangement", ARRANGEMENTS)
-def test_a_peer_that_reaches_only_itself_does_not_report_its_own_label(study_of, arrangement):
+def test_a_peer_that_reaches_only_itself_does_not_report_its_own_label(round_of, arrangement):
     for seed in OWN[:3]:
-        assert not reports(arrangement(a_study(study_of, seed)))
+        assert not reports(arrangement(a_study(round_of, seed)))
 
 
 @pytest.mark.parametrize("arrangement", ARRANGEMENTS)
-def test_without_probes_it_reports_its_own_label_and_no_other(study_of, arrangement, no_probes):
+def test_without_probes_it_reports_its_own_label_and_no_other(round_of, arrangement, no_probes):
     """The control: each arrangement works."""
-    assert any(reports(arrangement(a_study(study_of, seed))) for seed in OWN[:3])
+    assert any(reports(arrangement(a_study(round_of, seed))) for seed in OWN[:3])
     others = [seed for seed in range(20) if seed not in OWN]
-    assert not any(reports(arrangement(a_study(study_of, seed))) for seed in others[:3])
+    assert not any(reports(arrangement(a_study(round_of, seed))) for seed in others[:3])
 
 
-def test_in_an_honest_round_the_peer_reports_with_any_selected_member(study_of):
+def test_in_an_honest_round_the_peer_reports_with_any_selected_member(round_of):
     for seed in (*OWN[:2], *range(3)):
-        assert set(honest(a_study(study_of, seed)).play().ends().values()) == {(Outcome.REPORTED, None)}
+        assert set(honest(a_study(round_of, seed)).play().ends().values()) == {(Outcome.REPORTED, None)}
 
 
 @pytest.mark.parametrize("quorum", [0, 20])
-def test_all_report_although_one_peer_needs_600_ms_for_each_reply(study_of, monkeypatch, quorum):
+def test_all_report_although_one_peer_needs_600_ms_for_each_reply(round_of, monkeypatch, quorum):
     """The peer's link is slow in both directions. The phases have their default lengths."""
     reply, pace, slow = VirtualNetwork._reply, phases(peers=20, engine="processes", cores=2), []
 
@@ -150,7 +150,7 @@ def test_all_report_although_one_peer_needs_600_ms_for_each_reply(study_of, monk
 
     monkeypatch.setattr(VirtualNetwork, "_reply", delayed)
     parameters = {"deadlines": pace.deadlines(), "gossip_period": pace.gossip_period, "quorum": quorum}
-    assert [len(play(study_of(seed=seed, sizes=(20,), **parameters)).collected.reports) for seed in range(30)] == [
+    assert [len(play(round_of(seed=seed, sizes=(20,), **parameters)).collected.reports) for seed in range(30)] == [
         20
     ] * 30
     assert slow

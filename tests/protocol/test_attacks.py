@@ -19,9 +19,9 @@ NEXT_ROUND = b"\1" * 16
 
 
 @pytest.fixture
-def study(study_of):
+def study(round_of):
     """One cluster of twelve."""
-    return study_of(seed=5, sizes=(12,))
+    return round_of(seed=5, sizes=(12,))
 
 
 def unbound(monkeypatch, *, binds):

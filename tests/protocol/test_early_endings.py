@@ -5,7 +5,7 @@ from functools import partial
 
 import msgspec
 import pytest
-from conftest import make_study
+from conftest import make_round
 
 from p2p_labeldp import events
 from p2p_labeldp.engines import virtual
@@ -46,7 +46,7 @@ def losing(lost, of=range(PEERS)):
 
 def scene(seed=1, *, sizes=SIZES, quorum=None, terms=None, **changes):
     quorum = sum(sizes) if quorum is None else quorum
-    return Scene(make_study(seed=seed, sizes=sizes, deadlines=LATEST, quorum=quorum, **(terms or {})), **changes)
+    return Scene(make_round(seed=seed, sizes=sizes, deadlines=LATEST, quorum=quorum, **(terms or {})), **changes)
 
 
 def ends_at(played):
@@ -63,7 +63,7 @@ def said(facts):
     ("seed", "sizes"), [*((seed, (3,)) for seed in range(9)), *((seed, SIZES) for seed in range(9))]
 )
 def test_with_a_quorum_all_report_earlier_the_same_labels_of_the_same_members(seed, sizes):
-    study = make_study(seed=seed, sizes=sizes)
+    study = make_round(seed=seed, sizes=sizes)
     early = msgspec.structs.replace(study.terms, quorum=sum(sizes))
     usual, fast = (virtual.play(replace(study, terms=parameters)).facts for parameters in (study.terms, early))
     assert said(fast) == said(usual)
@@ -228,7 +228,7 @@ def test_closing_ends_early_only_with_the_ready_records_of_all(defence, monkeypa
 
 
 def test_two_timetables_are_a_proof_and_no_peer_reports():
-    study = make_study(seed=4, sizes=(12,), quorum=12, deadlines=LATEST)
+    study = make_round(seed=4, sizes=(12,), quorum=12, deadlines=LATEST)
     played = Scene(study, made=lambda ordinal, machine: Misled(machine, played) if ordinal < 6 else None)
     ends = played.play().ends()
     assert set(ends.values()) == {(Outcome.REFUSED, Reason.ROSTER_MISMATCH)}
@@ -254,9 +254,9 @@ class Misled:
         return self._machine.receive(message, sender, now)
 
 
-def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_rosters_at_once(study_of):
+def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_rosters_at_once(round_of):
     """Peers that share a process do that. A thousand of them need 9 s of CPU time for their requests."""
-    parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
+    parties = virtual.cast(round_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
     made = partial(timetable.make, parties.opened, now=1.0, delivery=0.5, keys=parties.learner_keys)
     assert [made(members=members)[1].exchange - 1 for members in (10, 1000, 10_000)] == [6, 10, 30]
 
@@ -265,8 +265,8 @@ def test_a_timetable_leaves_time_for_the_requests_of_many_peers_that_took_their_
     ("local", "took", "seconds"),
     [(True, 3, 9), (True, 7, 14), (True, 10, 15), (False, 10, 24), (False, 0.1, 6), (False, 3, 9)],
 )
-def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, local, took, seconds):
-    parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
+def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(round_of, local, took, seconds):
+    parties = virtual.cast(round_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
     opened = replace(parties.opened, manifest=msgspec.structs.replace(parties.opened.manifest, study=local))
     _, ends = timetable.make(opened, now=1.0, delivery=0.8 * took, acceptance=took, keys=parties.learner_keys)
     assert ends.exchange - 1 == seconds
@@ -275,8 +275,8 @@ def test_the_exchange_phase_grows_with_the_time_that_the_rosters_took(study_of, 
 @pytest.mark.parametrize(
     ("local", "took", "seconds"), [(False, 0.1, 2), (False, 0.9, 3), (False, 1.75, 6), (False, 3, 9), (True, 0.1, 6)]
 )
-def test_on_loopback_only_a_deployment_with_quick_rosters_has_a_shorter_exchange(study_of, local, took, seconds):
-    parties = virtual.cast(study_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
+def test_on_loopback_only_a_deployment_with_quick_rosters_has_a_shorter_exchange(round_of, local, took, seconds):
+    parties = virtual.cast(round_of(deadlines=Deadlines(join=100.0, exchange=130.0, closing=160.0, report=170.0)))
     opened = replace(parties.opened, manifest=msgspec.structs.replace(parties.opened.manifest, study=local))
     _, ends = timetable.make(opened, now=1.0, delivery=0.1, acceptance=took, keys=parties.learner_keys, loopback=True)
     assert ends.exchange - 1 == pytest.approx(seconds)
@@ -307,6 +307,6 @@ def test_a_repeated_roster_has_the_records_only_every_second_time():
     def not_yet(machine, message, sender, reply):
         return Refusal("not_yet", retry=True) if isinstance(message, RosterReply) and machine.name == 0 else reply
 
-    played = Scene(make_study(seed=4, sizes=(12,), quorum=12, deadlines=LATEST), tamper=not_yet).play()
+    played = Scene(make_round(seed=4, sizes=(12,), quorum=12, deadlines=LATEST), tamper=not_yet).play()
     rosters = [one for _, _, to, one, _ in played.traffic if isinstance(one, RosterReply) and to == played.ids[0]]
     assert [len(roster.records) for roster in rosters[:4]] == [12, 0, 12, 0]

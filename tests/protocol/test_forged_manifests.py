@@ -45,7 +45,7 @@ def with_a_smaller_minimum(envelope):
     return envelope[:at] + bytes([SIZE - 1]) + envelope[at + 1 :]
 
 
-def forged(study_of, why, monkeypatch, *, labels=(0, 1) * (SIZE // 2)):
+def forged(round_of, why, monkeypatch, *, labels=(0, 1) * (SIZE // 2)):
     """The round as the forger opens it. The learner's own checks are off."""
     parameters, options = {"sizes": (SIZE,), "target_epsilon": 1.0, "labels": list(labels)}, {}
     match why:
@@ -74,7 +74,7 @@ def forged(study_of, why, monkeypatch, *, labels=(0, 1) * (SIZE // 2)):
                 return dataclasses.replace(plan, flip_probability=0.99 * plan.flip_probability)
 
             monkeypatch.setattr(rosters, "plan_for", smaller)  # the learner plans with it, peers recompute
-    return Scene(study_of(seed=3, **parameters), **options).play()
+    return Scene(round_of(seed=3, **parameters), **options).play()
 
 
 def unchecked(why, monkeypatch):
@@ -110,8 +110,8 @@ FORGERIES = {
 
 
 @pytest.mark.parametrize("why", FORGERIES)
-def test_every_peer_refuses_a_forged_round_and_no_label_is_released(study_of, monkeypatch, why):
-    scene = forged(study_of, why, monkeypatch)
+def test_every_peer_refuses_a_forged_round_and_no_label_is_released(round_of, monkeypatch, why):
+    scene = forged(round_of, why, monkeypatch)
     assert scene.ends() == dict.fromkeys(range(SIZE), POLICY)
     abouts = collections.Counter(event.about[: len(FORGERIES[why])] for event in scene.facts(Rejected))
     assert abouts[FORGERIES[why]] == SIZE
@@ -120,7 +120,7 @@ def test_every_peer_refuses_a_forged_round_and_no_label_is_released(study_of, mo
 
 
 @pytest.mark.parametrize("why", FORGERIES)
-def test_a_forged_round_does_not_depend_on_the_labels(study_of, why):
+def test_a_forged_round_does_not_depend_on_the_labels(round_of, why):
     """All messages and events are compared. Without the check they differ, because the forger would see the labels."""
     played = []
     for check in (True, False):
@@ -128,7 +128,7 @@ def test_a_forged_round_does_not_depend_on_the_labels(study_of, why):
             with pytest.MonkeyPatch.context() as patch:
                 if not check:
                     unchecked(why, patch)
-                scene = forged(study_of, why, patch, labels=labels)
+                scene = forged(round_of, why, patch, labels=labels)
             played.append((scene.deliveries(), scene.network.facts))
     with_check, without = played[:2], played[2:]
     assert with_check[0] == with_check[1]
@@ -136,14 +136,14 @@ def test_a_forged_round_does_not_depend_on_the_labels(study_of, why):
 
 
 @pytest.mark.parametrize("why", FORGERIES)
-def test_without_the_check_the_same_forgery_is_accepted(study_of, monkeypatch, why):
+def test_without_the_check_the_same_forgery_is_accepted(round_of, monkeypatch, why):
     unchecked(why, monkeypatch)
-    scene = forged(study_of, why, monkeypatch)
+    scene = forged(round_of, why, monkeypatch)
     assert scene.ends() == dict.fromkeys(range(SIZE), REPORTED)
     assert len(scene.facts(Accepted)) == SIZE
 
 
 @pytest.mark.parametrize("ring", [transparent_keys, Keys])
-def test_an_honest_round_passes_all_checks(study_of, ring):
-    scene = Scene(study_of(seed=3, sizes=(SIZE,), target_epsilon=1.0), ring=ring).play()
+def test_an_honest_round_passes_all_checks(round_of, ring):
+    scene = Scene(round_of(seed=3, sizes=(SIZE,), target_epsilon=1.0), ring=ring).play()
     assert scene.ends() == dict.fromkeys(range(SIZE), REPORTED)

@@ -28,9 +28,9 @@ SAID_AT = 5.0  # in the join phase, of 16 s
 
 
 @pytest.fixture
-def study(study_of):
+def study(round_of):
     """One cluster of twelve, which tolerates the loss of two."""
-    return study_of(seed=5, sizes=(12,), tolerated_loss=0.2, minimum_size=6)
+    return round_of(seed=5, sizes=(12,), tolerated_loss=0.2, minimum_size=6)
 
 
 def content_of(peer):
@@ -96,10 +96,10 @@ def test_without_the_check_for_contradictions_the_signer_stays_in_the_roster(stu
     assert REPORTED in honest_ends(scene)
 
 
-def in_two_clusters(study_of):
+def in_two_clusters(round_of):
     """Two clusters, of 5 and 12 peers. The malicious peer is in the larger one, and also sends a record for the smaller
     one."""
-    study = study_of(seed=5, sizes=(5, 12), tolerated_loss=0.2, minimum_size=4)
+    study = round_of(seed=5, sizes=(5, 12), tolerated_loss=0.2, minimum_size=4)
     probe = Scene(study).play()
     cluster = {i: peer.cluster for i, peer in probe.peers.items()}
     assert cluster[LIAR] == 1
@@ -119,8 +119,8 @@ def a_second_cluster(small):
     return forge
 
 
-def test_a_peer_with_records_in_two_clusters_is_in_neither_roster(study_of):
-    study, small, large = in_two_clusters(study_of)
+def test_a_peer_with_records_in_two_clusters_is_in_neither_roster(round_of):
+    study, small, large = in_two_clusters(round_of)
     scene = told(study, a_second_cluster(small), to=small)
     rosters = scene.collector.rosters
     assert all(scene.ids[LIAR] not in roster.members for roster in rosters.values())
@@ -130,8 +130,8 @@ def test_a_peer_with_records_in_two_clusters_is_in_neither_roster(study_of):
     assert "the peer signed records for two clusters" in {f.about for f in scene.facts(Rejected) if f.peer in large}
 
 
-def test_without_the_comparison_of_clusters_it_is_in_both_rosters(study_of, monkeypatch):
-    study, small, _ = in_two_clusters(study_of)
+def test_without_the_comparison_of_clusters_it_is_in_both_rosters(round_of, monkeypatch):
+    study, small, _ = in_two_clusters(round_of)
     monkeypatch.setattr(Directory, "_check_one_cluster", lambda *_: None)
 
     def add(self, entry):
@@ -142,9 +142,9 @@ def test_without_the_comparison_of_clusters_it_is_in_both_rosters(study_of, monk
     assert all(scene.ids[LIAR] in roster.members for roster in scene.collector.rosters.values())
 
 
-def test_without_the_learners_proofs_members_that_know_one_record_refuse_the_roster(study_of, monkeypatch):
+def test_without_the_learners_proofs_members_that_know_one_record_refuse_the_roster(round_of, monkeypatch):
     """This is why the roster comes with the proofs."""
-    study, small, large = in_two_clusters(study_of)
+    study, small, large = in_two_clusters(round_of)
     monkeypatch.setattr(PeerRecords, "_proofs", property(lambda _: {}, lambda *_: None), raising=False)
     scene = told(study, a_second_cluster(small), to=small)
     ends = {scene.ends()[i] for i in small + large if i != LIAR}

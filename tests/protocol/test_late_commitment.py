@@ -24,9 +24,9 @@ LAST = DEADLINES.exchange - 1.5  # calls are repeated each second, and none star
 
 
 @pytest.fixture
-def study(study_of):
+def study(round_of):
     """One cluster of twenty that reports while at least twelve hold an answer."""
-    return study_of(seed=1, sizes=(20,), tolerated_loss=0.4)
+    return round_of(seed=1, sizes=(20,), tolerated_loss=0.4)
 
 
 def kept_waiting(study, until):

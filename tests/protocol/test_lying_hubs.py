@@ -38,11 +38,11 @@ def reports_with_lying_hubs(study, says):
 
 @pytest.mark.parametrize("says", [nothing, one_record])
 @pytest.mark.parametrize("seed", [1, 2])
-def test_a_hub_that_sends_few_records_does_not_prevent_reports(study_of, says, seed):
-    assert reports_with_lying_hubs(study_of(seed=seed, sizes=(20, 20, 20)), says) == 57
+def test_a_hub_that_sends_few_records_does_not_prevent_reports(round_of, says, seed):
+    assert reports_with_lying_hubs(round_of(seed=seed, sizes=(20, 20, 20)), says) == 57
 
 
-def test_without_a_limit_on_visits_such_a_hub_prevents_reports(study_of, monkeypatch):
+def test_without_a_limit_on_visits_such_a_hub_prevents_reports(round_of, monkeypatch):
     """Control."""
     monkeypatch.setattr(dissemination, "HUB_VISITS", dict.fromkeys(Topic, 100))
-    assert reports_with_lying_hubs(study_of(seed=1, sizes=(20, 20, 20)), one_record) < 57
+    assert reports_with_lying_hubs(round_of(seed=1, sizes=(20, 20, 20)), one_record) < 57

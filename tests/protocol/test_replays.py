@@ -20,9 +20,9 @@ VICTIM = 3
 
 
 @pytest.fixture
-def study(study_of):
+def study(round_of):
     """One cluster of twelve."""
-    return study_of(seed=5, sizes=(12,))
+    return round_of(seed=5, sizes=(12,))
 
 
 # -- other rounds ---------------------------------------------------------------------------------------------------
@@ -150,9 +150,9 @@ def late_answers(study):
 
 
 @pytest.fixture
-def tolerant(study_of):
+def tolerant(round_of):
     """One cluster of twelve that reports while at least eight hold an answer."""
-    return study_of(seed=5, sizes=(12,), tolerated_loss=0.4)
+    return round_of(seed=5, sizes=(12,), tolerated_loss=0.4)
 
 
 def test_an_answer_after_the_exchange_is_not_kept(tolerant):

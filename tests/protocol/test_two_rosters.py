@@ -23,9 +23,9 @@ NOW = DEADLINES.join + 5.0
 
 
 @pytest.fixture
-def study(study_of):
+def study(round_of):
     """One cluster of twelve. Two answers are enough, so without a proof some peers with each roster could report."""
-    return study_of(seed=5, sizes=(12,), tolerated_loss=0.85)
+    return round_of(seed=5, sizes=(12,), tolerated_loss=0.85)
 
 
 def resigned(envelope):

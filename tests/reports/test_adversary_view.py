@@ -41,8 +41,8 @@ PARTIES = ("learner", MATES, f"learner+{MATES}", "observer", "learner+observer")
 
 
 @pytest.fixture
-def local(study_of):
-    return study_of(seed=3, sizes=SIZES)
+def local(round_of):
+    return round_of(seed=3, sizes=SIZES)
 
 
 def played(local):

@@ -60,10 +60,10 @@ def test_fewer_cores_give_longer_rounds_but_not_fewer_peers():
 
 
 @pytest.mark.processes
-def test_a_real_round_needs_the_resources_that_were_estimated(study_of):
+def test_a_real_round_needs_the_resources_that_were_estimated(round_of):
     """Memory of every process late in a round, its descriptors and threads. The number of peers that fit is too low by
     less than half, and never too high."""
-    local = simulated(study_of(seed=1, sizes=SIZES, **EARLY))
+    local = simulated(round_of(seed=1, sizes=SIZES, **EARLY))
     ready, seen = [], {}
 
     def look(event):

@@ -104,9 +104,9 @@ def test_a_deployed_peer_refuses_the_simulated_clock(clock):
         asyncio.run(run_peers([deployed], print, clock=clock))
 
 
-def test_a_deployed_learner_refuses_the_simulated_clock(clock, study_of):
+def test_a_deployed_learner_refuses_the_simulated_clock(clock, round_of):
     async def terms():
-        return study_of(study=False).terms
+        return round_of(study=False).terms
 
     with pytest.raises(ConfigurationError, match=r"^network\.clock: only a local run"):
         asyncio.run(run_learner(terms, LearnerSetup(keys=KEYS, host="127.0.0.1", port=0, clock=clock), asyncio.Event()))

@@ -13,18 +13,18 @@ def forget():
         cached.cache_clear()
 
 
-def test_each_size_above_the_minimum_is_planned_once(study_of):
-    expected = expected_rosters(study_of(sizes=(3, 5, 5, 8), minimum_size=4, target_epsilon=1.0))
+def test_each_size_above_the_minimum_is_planned_once(round_of):
+    expected = expected_rosters(round_of(sizes=(3, 5, 5, 8), minimum_size=4, target_epsilon=1.0))
     assert [plan.size for plan in expected.plans] == [5, 8]
 
 
-def test_a_given_flip_probability_needs_no_plan(study_of):
-    assert expected_rosters(study_of(sizes=(5, 8))) is None
+def test_a_given_flip_probability_needs_no_plan(round_of):
+    assert expected_rosters(round_of(sizes=(5, 8))) is None
 
 
-def test_another_process_takes_over_plans_and_checks_instead_of_computing_them(study_of, monkeypatch):
-    parameters = study_of(sizes=(5, 8), target_epsilon=1.0).terms
-    sent = msgspec.msgpack.encode(expected_rosters(study_of(sizes=(5, 8), target_epsilon=1.0)))
+def test_another_process_takes_over_plans_and_checks_instead_of_computing_them(round_of, monkeypatch):
+    parameters = round_of(sizes=(5, 8), target_epsilon=1.0).terms
+    sent = msgspec.msgpack.encode(expected_rosters(round_of(sizes=(5, 8), target_epsilon=1.0)))
     forget()
     expected = msgspec.msgpack.decode(sent, type=ExpectedRosters)
     expected.take_over()

@@ -51,7 +51,7 @@ def simulated(local, **changes):
 
 
 @pytest.fixture(scope="module")
-def rounds(study_of):
+def rounds(round_of):
     """Runs six rounds, and maps each seed to its round and result. Large rounds have 26 peers in each process."""
 
     def play(seed):
@@ -59,7 +59,7 @@ def rounds(study_of):
         parameters = {"target_epsilon": 1.0} if seed % 2 else {"flip_probability": 0.2}
         parameters |= EARLY | {"classes": tuple(map(str, range(classes))), "quorum": repeats * sum(SIZES)}
         packed = 1 if repeats == 1 else sum(SIZES)
-        local = simulated(study_of(seed=seed, sizes=SIZES * repeats, **parameters), peers_per_process=packed)
+        local = simulated(round_of(seed=seed, sizes=SIZES * repeats, **parameters), peers_per_process=packed)
         return seed, (local, launcher.play(local))
 
     with ThreadPoolExecutor(AT_ONCE) as pool:
@@ -222,9 +222,9 @@ def holds(pid):
     return {int.from_bytes(ordinal, "big") for ordinal in found}
 
 
-def test_a_peer_process_holds_only_its_own_example(study_of):
+def test_a_peer_process_holds_only_its_own_example(round_of):
     """Searches the memory of the running processes, including freed memory that was not overwritten."""
-    local = marked(simulated(study_of(seed=1, sizes=(5, 5), **EARLY | {"quorum": 10})))
+    local = marked(simulated(round_of(seed=1, sizes=(5, 5), **EARLY | {"quorum": 10})))
     seen = {}
     joined = []
 
@@ -241,9 +241,9 @@ def test_a_peer_process_holds_only_its_own_example(study_of):
     assert set.union(*held) == set(range(len(local)))
 
 
-def test_directories_converge_with_the_learner_stopped(study_of):
+def test_directories_converge_with_the_learner_stopped(round_of):
     deadlines = Deadlines(join=12.0, exchange=14.0, closing=15.0, report=16.0)
-    local = study_of(seed=2, sizes=SIZES, deadlines=deadlines, gossip_period=0.4)
+    local = round_of(seed=2, sizes=SIZES, deadlines=deadlines, gossip_period=0.4)
     stopped = []
 
     def stop_learner(event):
@@ -271,9 +271,9 @@ def test_directories_converge_with_the_learner_stopped(study_of):
 
 
 @pytest.mark.parametrize("packed", [7, 64])
-def test_peers_packed_into_processes_have_the_same_transcript(study_of, packed):
+def test_peers_packed_into_processes_have_the_same_transcript(round_of, packed):
     """26 peers in four processes of at most seven, or all in one."""
-    local = study_of(seed=4, sizes=SIZES, **EARLY)
+    local = round_of(seed=4, sizes=SIZES, **EARLY)
     processes = set()
 
     def look(event):

@@ -41,8 +41,8 @@ if "p2p_labeldp.engines.processes.zygote" in sys.orig_argv:
 
 
 @pytest.fixture
-def local(study_of):
-    local = study_of(sizes=(PEERS,), quorum=PEERS, tolerated_loss=0.5, minimum_size=PEERS - 1)
+def local(round_of):
+    local = round_of(sizes=(PEERS,), quorum=PEERS, tolerated_loss=0.5, minimum_size=PEERS - 1)
     return dataclasses.replace(local, simulated_clock=True)
 
 
@@ -80,10 +80,10 @@ def assert_one_is_lost(played, caplog, fate):
 
 
 @pytest.mark.parametrize("packed", [1, 5])
-def test_a_round_of_days_takes_no_longer_and_equals_the_arrays(study_of, packed):
+def test_a_round_of_days_takes_no_longer_and_equals_the_arrays(round_of, packed):
     """Signatures last for minutes only, so they must follow the simulated time."""
     days = Deadlines(join=16e4, exchange=24e4, closing=32e4, report=40e4)
-    local = study_of(sizes=(PEERS,), deadlines=days, gossip_period=1e4)
+    local = round_of(sizes=(PEERS,), deadlines=days, gossip_period=1e4)
     played = launcher.play(dataclasses.replace(local, simulated_clock=True, peers_per_process=packed))
     assert events.transcript(played.facts) == on_arrays(local)[0]
     assert min(event.at for event in played.facts if isinstance(event, Ended)) >= days.closing

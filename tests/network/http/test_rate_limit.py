@@ -102,11 +102,11 @@ ROUNDS = {
 
 
 @pytest.mark.parametrize("which", ROUNDS)
-def test_honest_rounds_with_default_phase_lengths_stay_within_the_rates(study_of, which):
+def test_honest_rounds_with_default_phase_lengths_stay_within_the_rates(round_of, which):
     """The number of peers per process does not matter: each peer has its own server and its own key."""
     engine, sizes, star = ROUNDS[which]
     pace = phases(peers=sum(sizes), engine=engine)
-    local = study_of(seed=1, sizes=sizes, deadlines=pace.deadlines(), gossip_period=pace.gossip_period, degree=2)
+    local = round_of(seed=1, sizes=sizes, deadlines=pace.deadlines(), gossip_period=pace.gossip_period, degree=2)
     if star:
         local.neighbours[:] = [[], *[[0]] * (len(local) - 1)]
     scene = Scene(local).play()

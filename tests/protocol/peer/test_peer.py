@@ -55,13 +55,13 @@ def popular(study):
 
 
 @pytest.fixture(scope="module")
-def tolerant(study_of):
+def tolerant(round_of):
     """One cluster of twenty that reports while at least twelve hold an answer."""
-    return study_of(seed=1, sizes=(20,), tolerated_loss=0.4)
+    return round_of(seed=1, sizes=(20,), tolerated_loss=0.4)
 
 
-def test_without_faults_all_peers_report_and_each_asks_one_member(study_of):
-    scene = Scene(study_of()).play()
+def test_without_faults_all_peers_report_and_each_asks_one_member(round_of):
+    scene = Scene(round_of()).play()
     assert scene.ends() == dict.fromkeys(range(80), REPORTED)
     assert asked(scene) == {peer: {member} for peer, member in scene.mates().items() if member != peer}
     assert len(scene.facts(Answered)) == len(scene.facts(Accepted)) == 80
@@ -103,9 +103,9 @@ def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(toler
     assert all(len(whom) == 1 for whom in asked(scene).values())
 
 
-def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(study_of):
+def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(round_of):
     """A request without a reply is repeated after its timeout."""
-    study = study_of(seed=1, sizes=(20,), deadlines=Deadlines(join=16.0, exchange=56.0, closing=64.0, report=70.0))
+    study = round_of(seed=1, sizes=(20,), deadlines=Deadlines(join=16.0, exchange=56.0, closing=64.0, report=70.0))
     members = Scene(study).play().mates()
     scene = Scene(study, deaf={i: lambda now: now < 42.0 for i in range(20)}).play()
     assert scene.unheard
@@ -113,8 +113,8 @@ def test_a_member_that_is_silent_for_a_while_still_answers_repeated_requests(stu
     assert scene.mates() == members
 
 
-def test_if_only_one_member_answers_no_peer_reports(study_of):
-    study = study_of(seed=1, sizes=(20,))
+def test_if_only_one_member_answers_no_peer_reports(round_of):
+    study = round_of(seed=1, sizes=(20,))
     _, hearing, _ = popular(study)
     deaf = {i: lambda _: True for i in range(20) if i != hearing}
     scene = Scene(study, deaf=deaf).play()
@@ -126,8 +126,8 @@ def test_if_only_one_member_answers_no_peer_reports(study_of):
     assert holding > 1  # a peer that selected the answering member held an answer, but did not report it
 
 
-def test_peers_report_if_the_losses_are_within_the_tolerated_share(study_of):
-    study = study_of(seed=2, sizes=(40,), tolerated_loss=0.15)
+def test_peers_report_if_the_losses_are_within_the_tolerated_share(round_of):
+    study = round_of(seed=2, sizes=(40,), tolerated_loss=0.15)
     scene = Scene(study)
     for i in (3, 17):
         scene.lose(i, AFTER_ASKS)
@@ -138,9 +138,9 @@ def test_peers_report_if_the_losses_are_within_the_tolerated_share(study_of):
     assert len(scene.facts(Accepted)) == 38 - lost
 
 
-def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(study_of):
+def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(round_of):
     """Peers that selected a crashed member lose its answer too, so about one in ten does not report."""
-    study = study_of(seed=1, sizes=(60,), tolerated_loss=0.15, target_epsilon=1.0)
+    study = round_of(seed=1, sizes=(60,), tolerated_loss=0.15, target_epsilon=1.0)
     usual = Scene(study).play()
     scene = Scene(study)
     for stopped in range(3):
@@ -157,8 +157,8 @@ def test_with_15_percent_tolerated_loss_peers_report_although_5_percent_crash(st
     }  # no second member
 
 
-def test_all_peers_abstain_below_the_holding_minimum(study_of):
-    study = study_of(seed=2, sizes=(40,), tolerated_loss=0.05)
+def test_all_peers_abstain_below_the_holding_minimum(round_of):
+    study = round_of(seed=2, sizes=(40,), tolerated_loss=0.05)
     scene = Scene(study)
     for i in (3, 17, 25, 31):
         scene.lose(i, AFTER_ASKS)
@@ -169,9 +169,9 @@ def test_all_peers_abstain_below_the_holding_minimum(study_of):
     assert scene.facts(Accepted) == []
 
 
-def test_directories_converge_without_the_learner(study_of):
+def test_directories_converge_without_the_learner(round_of):
     for seed in range(5):
-        study = study_of(seed=seed)
+        study = round_of(seed=seed)
         scene = Scene(study)
         scene.lose_learner(1.01)  # every peer has the manifest by then
         scene.play()
@@ -183,8 +183,8 @@ def test_directories_converge_without_the_learner(study_of):
         assert not any(isinstance(message, Ask) for *_, message, _ in scene.traffic)
 
 
-def test_the_learner_never_sends_a_peer_record(study_of):
-    scene = Scene(study_of(seed=4)).play()
+def test_the_learner_never_sends_a_peer_record(round_of):
+    scene = Scene(round_of(seed=4)).play()
     said = [reply for *_, receiver, _, reply in scene.traffic if receiver == scene.learner]
     assert {type(reply).__name__ for reply in said} == {"RosterReply", "Receipt"}
     sent = [message for _, sender, *_, message, _ in scene.traffic if sender == scene.learner]
@@ -192,15 +192,15 @@ def test_the_learner_never_sends_a_peer_record(study_of):
     assert all(message.records == () for message in sent)
 
 
-def test_a_late_peer_ends_as_late_and_the_others_report(study_of):
-    scene = Scene(study_of(seed=1), joins={11: DEADLINES.join + 0.5, 12: DEADLINES.exchange + 1}).play()
+def test_a_late_peer_ends_as_late_and_the_others_report(round_of):
+    scene = Scene(round_of(seed=1), joins={11: DEADLINES.join + 0.5, 12: DEADLINES.exchange + 1}).play()
     ends = scene.ends()
     assert {i for i, end in ends.items() if end == (Outcome.LATE, None)} == {11, 12}
     assert {ends[i] for i in range(80) if i not in (11, 12)} == {REPORTED}
 
 
-def test_a_cluster_below_the_minimum_abstains_and_the_others_report(study_of):
-    study = study_of(seed=1, minimum_size=6)
+def test_a_cluster_below_the_minimum_abstains_and_the_others_report(round_of):
+    study = round_of(seed=1, minimum_size=6)
     scene = Scene(study).play()
     clusters = Clustering.from_payload(study.terms.clustering).assign(study.features)
     for i, end in scene.ends().items():
@@ -214,11 +214,11 @@ def test_a_cluster_below_the_minimum_abstains_and_the_others_report(study_of):
 
 
 @pytest.mark.parametrize("fault", ["none", "gone", "deaf", "small", "learner gone"])
-def test_messages_do_not_depend_on_a_peers_label(study_of, fault):
+def test_messages_do_not_depend_on_a_peers_label(round_of, fault):
     def play(label):
         labels = [0, 1] * 10
         labels[victim] = label
-        study = study_of(
+        study = round_of(
             seed=5, sizes=(20,), labels=labels, tolerated_loss=0.4, minimum_size=21 if fault == "small" else 20
         )
         scene = Scene(study, deaf={member: lambda _: True} if fault == "deaf" else {})
@@ -228,7 +228,7 @@ def test_messages_do_not_depend_on_a_peers_label(study_of, fault):
             scene.lose_learner(EARLY)
         return scene.play()
 
-    usual, victim, _ = popular(study_of(seed=5, sizes=(20,)))
+    usual, victim, _ = popular(round_of(seed=5, sizes=(20,)))
     member = usual.mates()[victim]
     zero, one = play(0), play(1)
     assert zero.deliveries() == one.deliveries()
@@ -351,7 +351,7 @@ def test_a_peer_that_was_suspended_past_the_exchange_deadline_accepts_no_answer(
 
 
 @pytest.mark.parametrize("retry", [True, False])
-def test_a_first_contact_that_has_no_round_yet_is_asked_again_and_one_that_refuses_is_not(study_of, retry):
+def test_a_first_contact_that_has_no_round_yet_is_asked_again_and_one_that_refuses_is_not(round_of, retry):
     """Operators start peers in any order. A host without a state machine replies ``not_ready``."""
 
     def made(ordinal, machine):
@@ -365,6 +365,6 @@ def test_a_first_contact_that_has_no_round_yet_is_asked_again_and_one_that_refus
         if ordinal == 0:
             machine.receive = not_yet
 
-    study = dataclasses.replace(study_of(seed=1, sizes=(5,)), neighbours=[[], [0], [0], [0], [0]])
+    study = dataclasses.replace(round_of(seed=1, sizes=(5,)), neighbours=[[], [0], [0], [0], [0]])
     ends = Scene(study, made=made).play().ends()
     assert (set(ends.values()) == {REPORTED}) is retry

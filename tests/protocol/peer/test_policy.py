@@ -174,10 +174,10 @@ def with_policy(study, policy):
     return type(study)(**{name: getattr(study, name) for name in study.__dataclass_fields__} | {"policy": policy})
 
 
-def test_peers_of_a_local_run_have_its_policy(study_of):
+def test_peers_of_a_local_run_have_its_policy(round_of):
     """Two clusters, of 5 and 23 peers, with the same target. The larger one has a smaller flip probability, and so a
     larger local epsilon."""
-    study = study_of(seed=3, sizes=(5, 23), target_epsilon=1.0)
+    study = round_of(seed=3, sizes=(5, 23), target_epsilon=1.0)
     free = virtual.play(study)
     assert {event.outcome for event in free.facts if isinstance(event, Ended)} == {Outcome.REPORTED}
     small, large = (local_epsilon(found.flip_probability) for found in free.collected.rosters)
@@ -190,16 +190,16 @@ def test_peers_of_a_local_run_have_its_policy(study_of):
     assert strict.collected.reports == ()
 
 
-def test_a_satisfied_policy_changes_nothing(study_of):
-    study = study_of(seed=3, sizes=(5, 12))
+def test_a_satisfied_policy_changes_nothing(round_of):
+    study = round_of(seed=3, sizes=(5, 12))
     assert virtual.play(with_policy(study, Policy(local_epsilon=9.0))).facts == virtual.play(study).facts
 
 
-def test_whole_rounds_of_both_labels_are_the_same_when_some_refuse(study_of):
+def test_whole_rounds_of_both_labels_are_the_same_when_some_refuse(round_of):
     def played(label):
         labels = [0, 1] * 14
         labels[2] = label
-        study = study_of(seed=5, sizes=(5, 23), labels=labels, target_epsilon=1.0)
+        study = round_of(seed=5, sizes=(5, 23), labels=labels, target_epsilon=1.0)
         return virtual.play(with_policy(study, Policy(local_epsilon=2.6)))
 
     zero, one = played(0), played(1)

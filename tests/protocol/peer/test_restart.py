@@ -42,11 +42,11 @@ IN_TIME, SLOW, NEXT_PHASE = 0.3, 2.5, 9.0  # seconds until the restart; phases t
 
 
 @pytest.fixture(scope="module")
-def study(study_of):
+def study(round_of):
     """One cluster of eight that reports while at least six hold an answer. The exchange is long enough for a
     restart."""
     deadlines = Deadlines(join=16.0, exchange=32.0, closing=40.0, report=48.0)
-    return study_of(seed=5, sizes=(PEERS,), tolerated_loss=0.3, deadlines=deadlines)
+    return round_of(seed=5, sizes=(PEERS,), tolerated_loss=0.3, deadlines=deadlines)
 
 
 @pytest.fixture(scope="module")

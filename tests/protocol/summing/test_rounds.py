@@ -32,10 +32,10 @@ from p2p_labeldp.randomness import Secret, own_share_words
 
 
 @pytest.fixture
-def masked(study_of):
+def masked(round_of):
     def make(seed=0, classes=2, one_group=True, **more):
         parameters = {"target_epsilon": 0.5, "quorum": 15, "classes": tuple(map(str, range(classes)))} | more
-        return study_of(
+        return round_of(
             seed=seed, sizes=(3, 5, 7), masking=Masking(colluding_share=0.05, one_group=one_group), **parameters
         )
 

@@ -10,19 +10,19 @@ from p2p_labeldp.results.statement import Engine
 
 
 @pytest.fixture(scope="session")
-def kept(tmp_path_factory, study_of):
+def kept(tmp_path_factory, round_of):
     """Scene, run and directory of a round with real keys, by engine."""
     found = {}
     for engine in (Engine.PROCESSES, Engine.DEPLOYMENT):
-        scene, run = play(study_of, engine=engine)
+        scene, run = play(round_of, engine=engine)
         found[engine] = scene, run, write(run, tmp_path_factory.mktemp("kept") / engine.value)
     return found
 
 
 @pytest.fixture(scope="session")
-def another(tmp_path_factory, study_of):
+def another(tmp_path_factory, round_of):
     """Scene and directory of another round with the same learner and peers."""
-    scene, run = play(study_of, engine=Engine.PROCESSES, nonce=b"another".ljust(16))
+    scene, run = play(round_of, engine=Engine.PROCESSES, nonce=b"another".ljust(16))
     return scene, write(run, tmp_path_factory.mktemp("kept") / "another")
 
 

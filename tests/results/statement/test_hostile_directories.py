@@ -19,9 +19,9 @@ from p2p_labeldp.results.statement import Engine, Status, content, untrusted_fil
 
 
 @pytest.fixture(scope="module")
-def kept(tmp_path_factory, study_of):
+def kept(tmp_path_factory, round_of):
     """Scene and directory of a round with real keys."""
-    scene, run = play(study_of, engine=Engine.DEPLOYMENT)
+    scene, run = play(round_of, engine=Engine.DEPLOYMENT)
     return scene, write(run, tmp_path_factory.mktemp("kept") / "one")
 
 

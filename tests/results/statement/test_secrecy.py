@@ -16,8 +16,8 @@ CLASSES = ("malignant", "benign")
 
 
 @pytest.fixture(scope="module")
-def round_of_peers(study_of):
-    return play(study_of, engine=Engine.DEPLOYMENT)
+def round_of_peers(round_of):
+    return play(round_of, engine=Engine.DEPLOYMENT)
 
 
 @pytest.fixture

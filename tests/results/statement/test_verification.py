@@ -32,9 +32,9 @@ def test_a_signed_round_passes_every_check(one):
 
 
 @pytest.mark.parametrize("lost", [range(5), range(13)])
-def test_peers_without_a_report_need_no_receipt(study_of, tmp_path, lost):
+def test_peers_without_a_report_need_no_receipt(round_of, tmp_path, lost):
     for engine in (Engine.PROCESSES, Engine.DEPLOYMENT):
-        _, run = play(study_of, engine=engine, lost=lost)
+        _, run = play(round_of, engine=engine, lost=lost)
         verdict = verify(write(run, tmp_path / engine.value))
         assert verdict.holds
         assert verdict.statement.reports == len(verdict.statement.receipts) < 13
