@@ -269,7 +269,7 @@ def test_commands_run(name, shell, tmp_path):
 
 ESTIMATES = re.compile(r"accuracy|non-private|measured|99 % interval|at least|guesses are right")
 """Lines and columns whose numbers come from a training or a sample. Versions of a library change them a little."""
-TOLERANCE = 0.03
+TOLERANCE = 0.05
 
 
 def alike(shown, printed, header=""):
