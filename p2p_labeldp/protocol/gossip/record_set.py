@@ -284,7 +284,7 @@ class GossipSet(Generic[Content]):
 
     def have(self, salt: int) -> bytes:
         """Returns the salted ids of all records, for a digest."""
-        return b"".join(salted_ids(memoryview(self._words), salt))
+        return b"".join(salted_ids(self._words.tobytes(), salt))
 
     def root(self, salt: int) -> bytes:
         """Returns a salted hash of the whole set. Two sets with the same root are equal."""
@@ -321,7 +321,7 @@ class GossipSet(Generic[Content]):
 
         If the other set has one of two contradictory records, it gets the second too, and so also excludes the signer.
         """
-        theirs, ours = set(split_ids(have)), salted_ids(memoryview(self._words), salt)
+        theirs, ours = set(split_ids(have)), salted_ids(self._words.tobytes(), salt)
         proofs = [proof for name, proof in self._contradicted.items() if salted_id(name, salt) in theirs]
         lacking = [envelope for proof in proofs for envelope in proof]
         lacking += [self._entries[i].envelope for i, record_id in enumerate(ours) if record_id not in theirs]
@@ -335,7 +335,7 @@ class GossipSet(Generic[Content]):
         wanted = set(split_ids(ids))
         if not wanted:
             return ()
-        ours = salted_ids(memoryview(self._words), salt)
+        ours = salted_ids(self._words.tobytes(), salt)
         return bounded([self._entries[i].envelope for i, record_id in enumerate(ours) if record_id in wanted])
 
 

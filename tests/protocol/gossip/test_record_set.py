@@ -4,6 +4,7 @@ import contextlib
 import hashlib
 import math
 import random
+import sys
 from dataclasses import dataclass
 
 import pytest
@@ -368,3 +369,14 @@ def test_salted_ids_are_split_correctly_for_any_number(count):
     assert list(record_set.split_ids(b"".join(ids))) == ids
     with pytest.raises(MalformedMessage):
         record_set.split_ids(b"".join(ids) + b"x")
+
+
+def test_a_set_grows_while_a_profiler_keeps_the_frames_of_its_calls():
+    """Dask's workers sample frames. A view of the set's words in one of them would keep the array from growing."""
+    records, frames, usual = merged([entry(0)]), [], sys.getprofile()
+    sys.setprofile(lambda frame, *_: frames.append(frame))
+    try:
+        records.have(1)
+    finally:
+        sys.setprofile(usual)
+    assert records.add(entry(1))
