@@ -159,8 +159,11 @@ def count_ones(
     size = true.shape[-1]
     per_block = max(1, CHUNK // size)
     tiled = np.tile(true, per_block) if true.ndim == 1 else None
+    # Kept until the next draw. Otherwise the allocator returns each block's memory to the system, at half the speed.
+    drawn: _Words
 
     def words(first: int, part: slice) -> tuple[_Words, _Words]:
+        nonlocal drawn
         drawn = randomness.bulk_label_words(seed, first + part.start, part.stop - part.start, round_number)
         return _words_of(drawn, slice(None))
 
