@@ -44,7 +44,7 @@ def main() -> int:
             spec = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=PeerSpec)
             asyncio.run(_peer(msgspec.structs.replace(spec, seed=randomness.check_seed(int(seed)))))
         case _:
-            print("usage: single_party learner HOST PORT | peer SEED; input on stdin", file=sys.stderr)  # noqa: T201
+            sys.stderr.write("usage: single_party learner HOST PORT | peer SEED; input on stdin\n")
             return 2
     return 0
 
