@@ -104,7 +104,7 @@ def holding_minimum(size: int, tolerated_loss: float) -> int:
     return max(1, math.ceil((1 - Fraction(repr(float(tolerated_loss)))) * size))
 
 
-@lru_cache(maxsize=64)
+@lru_cache(maxsize=1024, typed=True)
 def _by_case(
     size: int, holding: int, colluders: int, num_classes: int, late_members: bool
 ) -> tuple[TwoClassRoster | ClassRoster, ...]:
@@ -223,6 +223,7 @@ def roster_epsilon(
     return epsilon
 
 
+@lru_cache(maxsize=1024)  # a round, its statement and its report ask the same questions
 def _least_epsilon(roster: TwoClassRoster | ClassRoster, f: float, target: float, num_classes: int) -> float:
     """Returns the smallest eps at which one case of a roster meets the delta ``target``. It must miss it at eps = 0."""
     local = local_epsilon(f, num_classes)

@@ -135,15 +135,15 @@ def lowest_pools(size: Ints, holding: Ints, room: Floats) -> Ints:
     delta. Peers report only in that event, so delta cannot exceed ``room``. The probability is bounded by Chernoff:
     P(Bin(s, x) >= h) <= exp(-s KL(h/s || x)) for x below h/s, with s = ``size`` and h = ``holding``.
     """
-    share = holding / size
-    low, high = np.zeros(len(size)), share.copy()
-    for _ in range(30):
-        middle = (low + high) / 2
-        with np.errstate(divide="ignore", invalid="ignore"):
-            rest = np.where(share < 1, (1 - share) * np.log((1 - share) / (1 - middle)), 0.0)
-        rare = size * (share * np.log(share / middle) + rest) >= -np.log(room)
-        low, high = np.where(rare, middle, low), np.where(rare, high, middle)
-    return np.maximum(1, np.ceil(low * size).astype(np.int64))
+    pools = []
+    for s, share, limit in zip(size.tolist(), (holding / size).tolist(), (-np.log(room)).tolist(), strict=True):
+        low, high = 0.0, share
+        for _ in range(30):
+            middle = (low + high) / 2
+            rest = (1 - share) * math.log((1 - share) / (1 - middle)) if share < 1 else 0.0
+            low, high = (middle, high) if s * (share * math.log(share / middle) + rest) >= limit else (low, middle)
+        pools.append(max(1, math.ceil(low * s)))
+    return np.array(pools, dtype=np.int64)
 
 
 def _first_blocks(rosters: Rosters, lowest: Ints, highest: Ints) -> Ints:
@@ -264,8 +264,8 @@ def _tails(trials: Ints, probability: Floats, least: Ints) -> Floats:
     possible = (least <= trials) & (probability[:, None] > 0)
     k = np.clip(least, 0, trials)
     first = _binomial(trials, k, q)
-    odds = q / (1 - q)
-    ratios = [np.maximum(trials - k - i, 0) / (k + i + 1) * odds for i in range(TERMS)]
+    counts = k + np.arange(TERMS)[:, None, None]
+    ratios = np.maximum(trials - counts, 0) / (counts + 1) * (q / (1 - q))
     series = ratios[-1] < 1
     total = 1 / np.where(series, 1 - ratios[-1], 1.0)
     for ratio in ratios[-2::-1]:
