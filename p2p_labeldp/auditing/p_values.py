@@ -81,6 +81,8 @@ def poisson_binomial(successes: int, trials: Counts, probabilities: Reals) -> fl
         return 1.0
     q = 1.0 - p
     mean, variance = float(n @ p), float(n @ (p * q))
+    if (successes - mean) ** 2 <= variance * min(variance, math.log(2)):
+        return 1.0  # as Chernoff's bound would be: its exponent, a relative entropy, is at most chi-squared
 
     def log_moment(u: float) -> float:
         if u > 0.0:  # log(1 - p + p e^u) = u + log(p + (1 - p) e^-u), which does not overflow

@@ -46,5 +46,5 @@ def floored(counts: Sequence[int], size: int, floor: Fraction) -> Distribution:
     total = sum(excess)
     if total == 0:
         return uniform(len(counts))
-    free = 1 - len(counts) * floor
-    return tuple(floor + free * Fraction(part, total) for part in excess)
+    free = floor.denominator - len(counts) * floor.numerator
+    return tuple(Fraction(floor.numerator * total + free * part, floor.denominator * total) for part in excess)

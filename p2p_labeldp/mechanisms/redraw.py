@@ -74,10 +74,10 @@ class Redraw:
         check_classes(len(self.distribution))
         if min(self.distribution) < 0 or sum(self.distribution) != 1:
             raise ConfigurationError("the probabilities must be at least 0 and sum to 1", field="distribution")
-        share = Fraction(self.redraw_probability)
+        redrawn = Fraction(self.redraw_probability) * WORDS
         outputs, last, end = [], [], 0
         for label, probability in enumerate(self.distribution):
-            width = math.ceil(share * probability * WORDS)
+            width = math.ceil(redrawn * probability)
             if width and end < WORDS:
                 end = min(WORDS, end + width)
                 outputs.append(label)

@@ -67,7 +67,7 @@ def check_update(update: Update, shape: tuple[int, ...]) -> Floats:
         )
     if len(values.shape) != len(shape) or any(w not in (-1, s) for s, w in zip(values.shape, shape, strict=True)):
         raise ConfigurationError(f"shape {values.shape} given; {shape} is needed", field="update")
-    if values.dtype != np.float32:
+    if values.dtype not in (np.float32, np.float64):
         with np.errstate(over="ignore"):  # a long double above the largest double becomes infinite and is refused
             values = values.astype(np.float64, copy=False)
     return np.ascontiguousarray(values)

@@ -19,6 +19,7 @@ from __future__ import annotations
 import math
 from bisect import bisect_left
 from dataclasses import dataclass
+from functools import lru_cache
 
 import numpy as np
 import numpy.typing as npt
@@ -167,6 +168,7 @@ def _subset(d: int, size: int, rng: np.random.Generator) -> npt.NDArray[np.bool_
     return chosen
 
 
+@lru_cache(maxsize=64)  # every report needs it three times
 def _log_tail(d: int, k: int) -> tuple[float, float]:
     """Returns log Pr[K >= k] and log(Pr[K >= k] / Pr[K = k]) for K ~ Bin(d, 1/2)."""
     log_sum = math.log(float(tail_weights(d, k).sum()))

@@ -325,7 +325,7 @@ def check_radii(radii: npt.ArrayLike) -> Vector:
             field="radius",
         )
     values = values.astype(np.float64)
-    if not bool(np.all(np.isfinite(values) & (values >= 0.0))):
+    if not (np.isfinite(values) & (values >= 0.0)).all():
         raise ConfigurationError(
             "a length is negative, NaN or infinite; lengths must be finite and at least 0", field="radius"
         )
