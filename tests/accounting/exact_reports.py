@@ -9,7 +9,8 @@ from scipy.stats import binom
 def deltas_by_reports(pool, most, flip, epsilon):
     """Returns the exact delta of 0 to ``most`` reports from ``pool`` members, with a column for each label count."""
     ones = np.arange(pool + 1)
-    flipped = np.array([np.convolve(binom.pmf(ones, k, 1 - flip), binom.pmf(ones, pool - k, flip))[ones] for k in ones])
+    kept, gained = binom.pmf(ones, ones[:, None], 1 - flip), binom.pmf(ones, pool - ones[:, None], flip)
+    flipped = np.array([np.convolve(kept[k], gained[k])[ones] for k in ones])
     reports = np.arange(most + 1)
     seen = flipped @ binom.pmf(reports, reports[:, None, None], ones[:, None] / pool)
     return np.maximum(seen[:, 1:] - math.exp(epsilon) * seen[:, :-1], 0).sum(axis=2)

@@ -3,6 +3,7 @@
 import itertools
 import math
 from collections import Counter
+from functools import cache
 
 import numpy as np
 import pytest
@@ -95,9 +96,21 @@ def test_the_added_delta_is_never_below_the_earlier_one(size):
         assert earlier <= missing <= late
 
 
+@cache
 def ones(members, flip):
     """Distribution of the ones among the flipped labels of ``members`` members whose label is 0."""
     return binom.pmf(np.arange(members + 1), members, flip)
+
+
+@cache
+def ones_among(reports, pool, reachable, flip, bit):
+    """Distribution of the ones in ``reports`` from the pool, for each number of ones among the other reachable members.
+
+    ``bit`` is the flipped label of the peer in question.
+    """
+    far = ones(pool - reachable, flip)
+    shares = (np.arange(reachable)[:, None] + bit + np.arange(far.size)) / pool
+    return far @ binom.pmf(np.arange(reports + 1), reports, shares[:, :, None])
 
 
 def delta_of_reports(pool, reachable, flip, epsilon, usual, cut_off, own=1.0):
@@ -106,12 +119,10 @@ def delta_of_reports(pool, reachable, flip, epsilon, usual, cut_off, own=1.0):
     The peer whose label is in question is one of the reachable members; all other labels are 0. In the reports of the
     cut-off peers, its label has ``own`` times the weight of another one.
     """
-    near, far = ones(reachable - 1, flip), ones(pool - reachable, flip)
-    others = np.arange(reachable)[:, None]
+    near, others = ones(reachable - 1, flip), np.arange(reachable)[:, None]
     given = []
     for bit in (0, 1):  # its flipped label
-        shares = (others + bit + np.arange(far.size)) / pool
-        of_usual = far @ binom.pmf(np.arange(usual + 1), usual, shares[:, :, None])
+        of_usual = ones_among(usual, pool, reachable, flip, bit)
         of_cut_off = binom.pmf(np.arange(cut_off + 1), cut_off, (others + own * bit) / (reachable - 1 + own))
         given.append((near[:, None] * of_usual).T @ of_cut_off)
     return divergence(*given, flip, epsilon)
@@ -129,10 +140,10 @@ def arranged_delta(size, holding, flip, epsilon, pool, reachable, cut_off, victi
     Each of these peers reports the victim's label with probability ``victim``, and each other one with ``other``.
     """
     total = 0.0
-    for reports in range(cut_off + 1):
-        weight = binom.pmf(reports, cut_off, victim + (reachable - 1) * other)
+    of_usual = ones(size - cut_off, pool / size)
+    for reports, weight in enumerate(ones(cut_off, victim + (reachable - 1) * other)):
         for usual in range(max(holding - reports, 0), size - cut_off + 1):
-            both = weight * binom.pmf(usual, size - cut_off, pool / size)
+            both = weight * of_usual[usual]
             if both > 1e-9:
                 total += both * delta_of_reports(pool, reachable, flip, epsilon, usual, reports, victim / other)
     return total

@@ -103,8 +103,9 @@ def test_small_run_stays_below_the_limit_and_its_controls_do_not():
         assert min(controls) > script.MOST_Z
 
 
-def test_algorithm_2_is_compared_with_the_limit_for_its_own_delta():
+def test_algorithm_2_is_compared_with_the_limit_for_its_own_delta(monkeypatch):
     """Compared with the limit for delta = 0, its labels would look like a violation."""
+    monkeypatch.setattr(script, "central", lambda _task: [])  # no other mechanisms
     task = replace(SMALL, epsilon=0.1)
     row = next(row for row in script.measure(task, clusters=4000, seed=2) if row.mechanism == PEERS)
     assert row.precision - 5 * row.precision_error > task.curve()

@@ -44,7 +44,7 @@ def test_cosines_are_distributed_as_on_the_sphere_on_their_side_of_the_threshold
     c = cap(dimension, log_gap_of(deviations / math.sqrt(dimension)))
     t, s = draw_cosines(c, np.full(DRAWS, off), np.random.default_rng([dimension, off]))
     assert np.all(t < c.gamma) if off else np.all(t >= c.gamma * (1 - 1e-12))
-    assert t * t + s * s == pytest.approx(1.0, abs=1e-12)
+    assert np.abs(t * t + s * s - 1).max() <= 1e-12
     mass = math.exp(c.log_mass)
     above = np.array([share_above(dimension, float(x)) for x in t[:4000]])
     uniform = (above - mass) / (1 - mass) if off else above / mass

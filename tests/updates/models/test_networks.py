@@ -135,7 +135,7 @@ class TestWithJax:
         assert np.linalg.norm(gradient) > 0.1
 
     def test_single_and_bulk_gradients_are_equal(self):
-        features, labels = images(TINY, 5, 3)
+        features, labels = images(TINY, 5, 4)
         parameters = moved(TINY)
         alone = np.array([TINY.gradient(parameters, x, y) for x, y in zip(features, labels, strict=True)])
         for block in (2, 8):
@@ -155,7 +155,7 @@ class TestWithJax:
 
     def test_a_network_is_a_model_of_the_rounds(self):
         assert isinstance(TINY, Model)
-        features, labels = images(TINY, 3)
+        features, labels = images(TINY, 4)
         parameters = moved(TINY)
         update = LocalUpdate(model=TINY, max_radius=0.5, steps=2, rate=0.1).compute(parameters, features, labels)
         assert np.linalg.norm(update) == pytest.approx(0.5)
