@@ -221,8 +221,7 @@ def _kmeans(rows: Floats, count: int, seed: int, *, starts: int, steps: int = 30
     from sklearn.cluster import KMeans
     from sklearn.exceptions import ConvergenceWarning
 
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", ConvergenceWarning)  # fewer distinct rows than clusters: empty ones are merged
+    with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):  # of empty clusters, which are merged
         model = KMeans(n_clusters=count, n_init=starts, max_iter=steps, random_state=seed).fit(rows)
     return np.asarray(model.cluster_centers_, dtype=np.float64)
 

@@ -150,8 +150,7 @@ def _risk_figures(prepared: PreparedRun, model: Any) -> RiskFigures | None:
 
 def scores(model: Any, features: npt.NDArray[np.float64], case: int = 1) -> npt.NDArray[np.float64]:
     """Returns the score of the class ``case`` of two, for each row. It is a risk if the model is a ``RiskModel``."""
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
+    with warnings.catch_warnings(action="ignore"):
         if hasattr(model, "predict_proba"):
             found = model.predict_proba(features)  # one column if all reports had the same label
             return np.asarray(np.nan_to_num(found[:, case if found.shape[1] == 2 else 0]))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 
 import numpy as np
 import numpy.typing as npt
@@ -15,12 +15,14 @@ _SITES, _DIMENSIONS, _RARE = 15, 8, 0.05
 
 Rows = tuple[npt.NDArray[np.float64], npt.NDArray[np.uint8]]
 
+_read = cache(lambda load: load(return_X_y=True))  # every trial loads its data set; callers get copies
+
 
 def _scikit_learn(loader: str, random: np.random.RandomState, wanted: int) -> Rows:
     from sklearn import datasets
 
-    features, labels = getattr(datasets, loader)(return_X_y=True)
-    return np.ascontiguousarray(features, dtype=np.float64), labels.astype(np.uint8)
+    features, labels = _read(getattr(datasets, loader))
+    return np.array(features, dtype=np.float64, order="C"), labels.astype(np.uint8)
 
 
 def _digits(random: np.random.RandomState, wanted: int) -> Rows:

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 from p2p_labeldp.data import datasets
+from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.errors import ConfigurationError
 
 
@@ -45,6 +46,12 @@ def test_training_and_held_out_rows_are_the_whole_data_set_without_overlap():
     whole = np.ascontiguousarray(np.c_[load_breast_cancer().data, load_breast_cancer().target])
     train = np.c_[split.train_features, split.train_labels]
     assert rows(train, np.c_[split.test_features, split.test_labels]) == rows(whole)
+
+
+def test_a_caller_cannot_change_the_rows_that_the_next_one_gets():
+    for array in SOURCES["iris"].rows(np.random.RandomState(0), 0):
+        array[:] = 0
+    assert all(array.any() for array in SOURCES["iris"].rows(np.random.RandomState(0), 0))
 
 
 def test_label_of_a_digit_is_even_or_odd():
