@@ -41,8 +41,8 @@ def test_a_round_runs_on_a_users_rows():
 
 
 def test_a_seed_gives_one_round_on_every_engine():
-    features, labels = rows()
-    arguments = {"X": features, "y": labels, "seed": 3, "clusters": 4}
+    features, labels = rows(75)
+    arguments = {"X": features, "y": labels, "seed": 3, "clusters": 2}
     arrays, machines = (p2p_labeldp.simulate(**arguments, engine=engine) for engine in ("population", "virtual"))
     assert (arrays.noisy.labels == machines.noisy.labels).all()
     assert arrays.result.accuracy == machines.result.accuracy

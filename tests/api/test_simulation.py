@@ -43,8 +43,9 @@ def test_columns_of_a_frame_are_found_by_name():
 
 
 def test_a_round_has_an_account_to_which_others_can_be_added():
-    features, positive = rows()
-    done = simulate(X=features, y=positive, clusters=8)
+    features, positive = rows(60)
+    done = simulate(X=features, y=positive, clusters=2, minimum_size=10)
+    assert len({cluster.size for cluster in done.result.clusters}) == 2
     assert done.accountant.epsilon() == pytest.approx(done.epsilon, rel=1e-4)
     done.accountant.dp_sgd(noise_multiplier=2.0, sampling_probability=0.01, steps=100)
     assert done.accountant.epsilon() > done.epsilon

@@ -38,7 +38,7 @@ def test_directory_gets_rows_table_and_figure_and_the_table_is_printed(capsys, t
     assert [{key: "" if value is None else str(value) for key, value in row.items()} for row in kept[::-1]] == rows
 
 
-@pytest.mark.usefixtures("without_figure_files")
+@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     told(capsys, tmp_path)
     before = (tmp_path / "measure.jsonl").read_text()
@@ -50,7 +50,7 @@ def test_second_command_continues_where_the_first_ended(capsys, tmp_path):
     assert after.count("\n") == 3
 
 
-@pytest.mark.usefixtures("without_figure_files")
+@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 def test_stdout_has_only_the_json_object(capsys, tmp_path):
     out, err = told(capsys, tmp_path, "--json", "--quiet")
     assert err == ""
@@ -62,7 +62,7 @@ def test_stdout_has_only_the_json_object(capsys, tmp_path):
     assert rows[0]["paper_epsilon"] == "inf"
 
 
-@pytest.mark.usefixtures("without_figure_files")
+@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 def test_lower_bounds_are_rounded_down_and_upper_bounds_up(capsys, tmp_path):
     asked = ["--quiet", "--sizes", "8", "--steps", "20000"]
     (row,) = json.loads(told(capsys, tmp_path, "--json", *asked).out)["rows"]

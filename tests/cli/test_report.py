@@ -7,13 +7,15 @@ import pytest
 
 from p2p_labeldp.cli import main
 
+FEW = ["--set", "data.peers=60"]
+
 
 @pytest.fixture(scope="module")
 def kept(tmp_path_factory):
     """Saves a round on the in-memory network, and one on arrays."""
     runs = tmp_path_factory.mktemp("runs")
-    assert main(["run", "breast-cancer", "--engine", "virtual", "--quiet", "--out", str(runs / "one")]) == 0
-    assert main(["run", "digits", "--engine", "population", "--quiet", "--out", str(runs / "two")]) == 0
+    assert main(["run", "breast-cancer", *FEW, "--engine", "virtual", "--quiet", "--out", str(runs / "one")]) == 0
+    assert main(["run", "digits", *FEW, "--engine", "population", "--quiet", "--out", str(runs / "two")]) == 0
     return runs
 
 
@@ -63,9 +65,9 @@ def test_several_runs_are_compared(kept, tmp_path, capsys):
     assert "There is no timeline" in text  # the run on arrays
 
 
-@pytest.mark.usefixtures("without_figure_files")
+@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 def test_bounds_measured_for_the_same_configuration_are_shown(one, capsys):
-    measure = ["measure", "breast-cancer", "--sizes", "8", "--trials", "2000", "--steps", "0", "--out", str(one)]
+    measure = ["measure", "breast-cancer", *FEW, "--sizes", "8", "--trials", "2000", "--steps", "0", "--out", str(one)]
     assert main(measure) == 0
     asked(capsys, one)
     assert 'id="r1-measured"' in (one / "report.html").read_text()

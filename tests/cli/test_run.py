@@ -16,6 +16,7 @@ from p2p_labeldp.cli.output import progress
 from p2p_labeldp.events import decode, transcript
 
 SMALL = ["--set", "data.peers=60", "--set", "clusters.count=4", "--set", "clusters.minimum_size=8"]
+ONE_CLUSTER = ["--set", "data.peers=20", "--set", "clusters.count=1"]
 SEEDED = "seeded run: no privacy for these labels (anyone who knows seed 5 can compute every flip)"
 
 
@@ -68,8 +69,8 @@ def test_epsilon_without_flips_is_infinite_in_words(capsys):
 
 def test_flip_probability_and_target_epsilon_replace_each_other(capsys):
     flip, target = ("--set", "mechanism.flip_probability=0.25"), ("--set", "mechanism.target_epsilon=0.5")
-    assert {c["flip_probability"] for c in result(capsys, *target, *flip)["clusters"]} == {0.25}
-    assert all(0.49 < c["epsilon"] <= 0.5 for c in result(capsys, *flip, *target)["clusters"])
+    assert {c["flip_probability"] for c in result(capsys, *ONE_CLUSTER, *target, *flip)["clusters"]} == {0.25}
+    assert all(0.49 < c["epsilon"] <= 0.5 for c in result(capsys, *ONE_CLUSTER, *flip, *target)["clusters"])
 
 
 def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_last(capsys):
@@ -100,7 +101,7 @@ def test_each_row_names_the_adversary_that_its_mechanism_allows_for(capsys, sett
     assert (rows[-1][2] == "0") == ("feature_sums" not in setting)  # only Gaussian noise needs a delta
 
 
-@pytest.mark.usefixtures("without_figure_files")
+@pytest.mark.usefixtures("without_figure_files", "one_accuracy_run")
 @pytest.mark.parametrize("saved", [(), ("--out=-it's a run",)])
 def test_the_next_commands_work_as_printed(capsys, tmp_path, monkeypatch, saved):
     monkeypatch.chdir(tmp_path)

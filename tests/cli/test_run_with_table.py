@@ -16,6 +16,7 @@ from p2p_labeldp.cli.output import table_notes
 from p2p_labeldp.events import Asked, Exchanged, Opened, decode
 
 SEEDED = "seeded run: no privacy for these labels (anyone who knows seed 5 can compute every flip)"
+FEW = ("--set", "data.peers=30")
 
 
 @pytest.fixture
@@ -62,7 +63,7 @@ def test_table_uses_peer_processes_by_default_and_the_learner_signs_the_guarante
 
 
 def test_seeded_run_says_that_it_has_no_privacy(capsys, csv):
-    arguments = ("--csv", csv, "--label", "outcome", "--engine", "population", "--seed", "5")
+    arguments = ("--csv", csv, "--label", "outcome", *FEW, "--engine", "population", "--seed", "5")
     out, err = told(capsys, *arguments)
     assert out.splitlines()[1] == SEEDED
     assert "without privacy" in out
@@ -80,21 +81,20 @@ def named(exchanged, events):
 
 
 def test_saved_run_has_neither_requests_nor_accuracy_of_true_labels(capsys, tmp_path, csv):
-    arguments = ("--csv", csv, "--label", "outcome", "--engine", "virtual")
+    arguments = ("--csv", csv, "--label", "outcome", *FEW, "--engine", "virtual")
     out, err = told(capsys, *arguments, "--out", str(tmp_path / "kept"))
     assert "accuracy is measured on held-out rows, whose labels are not protected" in out
     assert "without privacy" not in out
     assert f"{table_notes.LOCAL}: accuracy with the true labels " in err
-    for seed, asks in ((None, 0), (5, 120)):
-        directory = tmp_path / f"kept-{seed}"
-        result(capsys, *arguments, "--out", str(directory), *(() if seed is None else ("--seed", "5")))
+    result(capsys, *arguments, "--out", str(tmp_path / "seeded"), "--seed", "5")
+    for directory, asks in ((tmp_path / "kept", 0), (tmp_path / "seeded", 30)):
         events = [decode(line) for line in (directory / "facts.jsonl").read_bytes().splitlines()]
         assert sum(isinstance(event, Asked) for event in events) == asks
         between_peers = [
             event for event in events if isinstance(event, Exchanged) and "learner" not in named(event, events)
         ]
-        assert (len(between_peers) > 120) == (asks > 0)
-        assert len(events) > 120
+        assert (len(between_peers) > 30) == (asks > 0)
+        assert len(events) > 30
         seen = {party: main(["view", str(directory), "--as", party]) for party in ("learner", "mates:1", "observer")}
         assert seen == {"learner": 0, "mates:1": 0 if asks else 2, "observer": 0 if asks else 2}
         assert ("does not save who requested a label from whom" in capsys.readouterr().err) == (asks == 0)
@@ -143,7 +143,7 @@ def test_clusters_and_epsilon_can_be_given(capsys, csv):
 def test_column_that_reveals_the_label_is_named_only_on_the_screen(capsys, tmp_path):
     rows = [[*row[:-1], "AB"[row[-1] == "well"], row[-1]] for row in lines()]
     csv = write(tmp_path / "t.csv", rows, header="age,bmi,sex,code,outcome")
-    arguments = ("--csv", csv, "--label", "outcome", "--engine", "population")
+    arguments = ("--csv", csv, "--label", "outcome", "--engine", "population", "--clusters", "1")
     err, local = told(capsys, *arguments).err, f"{table_notes.LOCAL}: "
     (warning,) = [line.removeprefix(local) for line in err.splitlines() if line.startswith(f"{local}'code=B'")]
     assert "100%" in warning
@@ -217,7 +217,7 @@ def test_several_peers_per_process_allow_more_rows(tmp_path):
 
 
 def test_changed_table_is_read_again(capsys, tmp_path):
-    arguments = ("--label", "outcome", "--engine", "population")
+    arguments = ("--label", "outcome", "--engine", "population", "--mechanism", "uniform_rr")
     csv = write(tmp_path / "t.csv", lines(150))
     assert result(capsys, "--csv", csv, *arguments)["peers"] == 120
     write(tmp_path / "t.csv", lines(200))

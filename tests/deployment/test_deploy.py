@@ -40,7 +40,7 @@ def deployed(tmp_path, capsys):
 
 
 def documents(file):
-    return list(yaml.safe_load_all(file.read_text()))
+    return list(yaml.load_all(file.read_text(), getattr(yaml, "CSafeLoader", yaml.SafeLoader)))
 
 
 def test_every_peer_is_in_one_shard_and_has_its_own_key(deployed):

@@ -1,6 +1,7 @@
 """A configuration and a seed give one result on every engine. Impossible settings are refused before the start."""
 
 import collections
+import contextlib
 import functools
 import math
 
@@ -14,7 +15,7 @@ from p2p_labeldp.accounting import shuffle
 from p2p_labeldp.accounting.planning import holding_minimum, plan_roster, roster_epsilon
 from p2p_labeldp.data import clustering
 from p2p_labeldp.engines import virtual
-from p2p_labeldp.engines.processes import launcher
+from p2p_labeldp.engines.processes import launcher, supervisor
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.events import Accepted, Asked, Ended, Joined, Outcome, Reason, transcript
 from p2p_labeldp.experiment import preparation, prepare, run
@@ -58,18 +59,19 @@ def test_the_engines_agree_on_transcript_reports_and_accuracy_for_ten_seeds():
 
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_one_seed_gives_one_result_and_another_seed_another(engine):
-    first, again, other = (run(small("output.reports=true"), engine=engine, seed=seed) for seed in (3, 3, 4))
+    first, other = (run_small("output.reports=true", engine=engine, seed=seed) for seed in (3, 4))
+    again = run(small("output.reports=true"), engine=engine, seed=3)
     assert timeless(first.result) == timeless(again.result)
     assert list(first.facts) == list(again.facts)
     assert first.result.reports != other.result.reports
 
 
-@pytest.mark.parametrize("engine", ["population", "virtual"])
-def test_the_result_has_the_guarantee_of_each_cluster(engine):
-    done = run_small("mechanism.target_epsilon=2", engine=engine, seed=1)
-    sizes = prepare(small(), engine=engine, seed=1).sizes.tolist()
-    assert [(cluster.id, cluster.size) for cluster in done.result.clusters] == list(enumerate(sizes))
-    for cluster in done.result.clusters:
+def test_the_result_has_the_guarantee_of_each_cluster_on_both_engines():
+    arrays, peers = (run_small("mechanism.target_epsilon=2", engine=one, seed=1) for one in ("population", "virtual"))
+    assert arrays.result.clusters == peers.result.clusters
+    sizes = prepare(small(), engine="population", seed=1).sizes.tolist()
+    assert [(cluster.id, cluster.size) for cluster in arrays.result.clusters] == list(enumerate(sizes))
+    for cluster in arrays.result.clusters:
         plan = plan_roster(cluster.size, 2.0, 0.05)
         assert cluster.flip_probability == plan.flip_probability
         assert cluster.delta == 1 / cluster.size**2
@@ -106,8 +108,7 @@ def test_without_flips_every_epsilon_is_infinite():
 
 
 def test_a_cluster_below_the_peers_minimum_abstains_on_every_engine():
-    c = small("policy.minimum_size=12")
-    arrays, peers = run(c, engine="population", seed=0), run(c, engine="virtual", seed=0)
+    arrays, peers = (run_small("policy.minimum_size=12", engine=engine, seed=0) for engine in ("population", "virtual"))
     sizes = [cluster.size for cluster in arrays.result.clusters]
     abstaining = sum(size for size in sizes if size < 12)
     assert 0 < abstaining < 60
@@ -172,7 +173,7 @@ def test_each_member_is_selected_once_in_a_permutation_but_not_in_resampling():
 
 @pytest.mark.parametrize("engine", ["population", "virtual"])
 def test_every_result_has_each_adversarys_guarantee_for_the_worst_cluster(engine):
-    done = run_small(engine=engine, seed=0).result
+    done = run_small("output.reports=true", engine=engine, seed=0).result
     alone, one, everyone, members = done.views
     assert [view.view for view in done.views] == ["learner", "learner+1", "learner+all", "mates"]
     assert alone.epsilon == max(cluster.epsilon for cluster in done.clusters)
@@ -207,7 +208,7 @@ def test_only_features_are_clustered(monkeypatch):
 
 def test_messages_are_counted_where_there_are_any():
     assert run_small(engine="population", seed=0).result.messages is None
-    played = run_small(engine="virtual", seed=0).result
+    played = run_small("output.reports=true", engine="virtual", seed=0).result
     assert played.messages > 60
     assert played.bytes is None
 
@@ -249,6 +250,12 @@ class Watched(experiment.NoProgress):
         self.told.append("learning")
 
 
+@pytest.fixture
+def without_processes(monkeypatch):
+    """Keeps a run from starting the processes that the launcher would use."""
+    monkeypatch.setattr(supervisor, "started_early", lambda *_: contextlib.nullcontext())
+
+
 def played_in_memory(drop=()):
     def play(local, *, on_fact):
         played = virtual.play(local)
@@ -260,6 +267,7 @@ def played_in_memory(drop=()):
     return play
 
 
+@pytest.mark.usefixtures("without_processes")
 def test_the_launchers_events_are_passed_on_as_they_arrive(monkeypatch):
     monkeypatch.setattr(launcher, "play", played_in_memory())
     watched = Watched()
@@ -272,6 +280,7 @@ def test_the_launchers_events_are_passed_on_as_they_arrive(monkeypatch):
     assert transcript(done.facts) == transcript(run(small(), engine="population", seed=2).facts)
 
 
+@pytest.mark.usefixtures("without_processes")
 def test_a_peer_without_an_outcome_has_failed(monkeypatch):
     monkeypatch.setattr(launcher, "play", played_in_memory(drop={4, 7}))
     assert run(small(), engine="processes", seed=2).result.outcomes == {"reported": 58, "failed": 2}

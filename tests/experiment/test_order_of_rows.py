@@ -101,7 +101,8 @@ def test_every_order_gives_the_same_saved_files(in_each_order, monkeypatch, sett
         save(dataclasses.replace(done, result=msgspec.structs.replace(done.result, seconds={})), directory)
 
     def run():
-        files = saved("run", "round.toml", "--engine", engine, "--set", setting, "--quiet")
+        fewer = ["--set", "data.peers=24"] * (engine == "virtual")
+        files = saved("run", "round.toml", "--engine", engine, "--set", setting, *fewer, "--quiet")
         assert {"out/noisy.csv", "out/facts.jsonl", "out/model.npz", "out/result.json"} <= files.keys()
         assert main(["report", "out", "--out", "page.html"]) == 0
         return files | {"page": Path("page.html").read_bytes()}
