@@ -7,6 +7,7 @@ import collections
 import dataclasses
 import errno
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -21,7 +22,7 @@ from engines.processes.test_launcher import processes_of
 from p2p_labeldp import events
 from p2p_labeldp.engines.processes import batches, launcher, local_round_clock, process_table, supervisor
 from p2p_labeldp.errors import TransportError
-from p2p_labeldp.events import Asked, Ended, Outcome
+from p2p_labeldp.events import Asked, Ended, Joined, Outcome, Reported
 from p2p_labeldp.protocol.manifest import Deadlines
 
 pytestmark = pytest.mark.processes
@@ -33,8 +34,8 @@ if "p2p_labeldp.engines.processes.zygote" in sys.orig_argv:
     from p2p_labeldp.engines.processes.event_pipe import EventPipe
     write = EventPipe.__call__
     def faulty(pipe, event):
-        if type(event).__name__ == {event!r} and event.peer in {peers!r}:
-            {fault}
+        if type(event).__name__ == {event!r}:
+            exec({faults!r}.get(event.peer, ""))
         write(pipe, event)
     EventPipe.__call__ = faulty
 """
@@ -48,19 +49,13 @@ def local(round_of):
 
 @pytest.fixture
 def inject(monkeypatch, tmp_path):
-    """Returns a function that makes peers run a statement at an event."""
+    """Returns a function that makes peers run a statement at an event. It takes the statement of each peer."""
 
-    def write(fault, *, event="Asked", peers=(5,)):
-        (tmp_path / "sitecustomize.py").write_text(FAULT.format(fault=fault, event=event, peers=peers))
+    def write(faults, *, event="Asked"):
+        (tmp_path / "sitecustomize.py").write_text(FAULT.format(faults=faults, event=event))
         monkeypatch.syspath_prepend(tmp_path)
 
     return write
-
-
-def play(local, fault=lambda: None):
-    """Calls ``fault`` in the launcher at the first label request."""
-    faults = [fault]
-    return launcher.play(local, on_fact=lambda event: faults.pop()() if faults and isinstance(event, Asked) else None)
 
 
 def outcomes(played):
@@ -73,10 +68,16 @@ def started(module):
     return next(pid for pid in ours if module.encode() in Path(f"/proc/{pid}/cmdline").read_bytes())
 
 
-def assert_one_is_lost(played, caplog, fate):
-    assert [end.peer for end in played.facts if isinstance(end, Ended) and end.outcome is Outcome.FAILED] == [5]
-    assert outcomes(played)[Outcome.REPORTED] > PEERS // 2
-    assert [message for message in caplog.messages if message.startswith(f"peer 5: the process {fate}")]
+def assert_lost(played, caplog, fates):
+    """Checks that only the peers in ``fates`` failed, that the log tells the fate of each, and that most reported."""
+    ends = [event for event in played.facts if isinstance(event, Ended)]
+    assert [end.peer for end in ends if end.outcome is Outcome.FAILED] == sorted(fates)
+    assert outcomes(played)[Outcome.REPORTED] > len(ends) // 2
+    told = dict(message.split(": the process ", 1) for message in caplog.messages if message.startswith("peer"))
+    by_peer = {int(peer): fate for names, fate in told.items() for peer in re.findall(r"\d+", names)}
+    assert by_peer.keys() == fates.keys()
+    for peer, fate in fates.items():
+        assert by_peer[peer].startswith(fate)
 
 
 @pytest.mark.parametrize("packed", [1, 5])
@@ -90,27 +91,31 @@ def test_a_round_of_days_takes_no_longer_and_equals_the_arrays(round_of, packed)
     assert sum(played.seconds.values()) < days.join
 
 
-@pytest.mark.parametrize(
-    ("fault", "event", "fate"),
-    [
-        ("os.kill(os.getpid(), signal.SIGKILL)", "Asked", "was killed by SIGKILL, perhaps for lack of memory"),
-        ("os.kill(os.getpid(), signal.SIGUSR2)", "Asked", "was killed by SIGUSR2"),
-        ("os.kill(os.getpid(), signal.SIGSTOP)", "Asked", "did not respond and was killed"),
-        ("time.sleep(1e6)", "Asked", "did not respond and was killed; for a debugger, set network.clock=real"),
-        ("while True: pass", "Asked", "computed without progress"),
-        ("1 / 0", "Listening", "crashed:\nTraceback"),
-    ],
-    ids=["killed", "signalled", "stopped", "blocked", "endless loop", "crash before it listens"],
-)
-def test_the_round_goes_on_without_a_dead_or_hung_peer_and_names_it(
-    local, inject, monkeypatch, caplog, fault, event, fate
-):
-    if "SIGSTOP" in fault:
-        monkeypatch.setattr(local_round_clock, "STOPPED_SECONDS", 0.5)
-    if "while" in fault:
-        monkeypatch.setattr(process_table, "LOOP_SECONDS", 2.0)
-    inject(fault, event=event)
-    assert_one_is_lost(play(local), caplog, fate)
+KILLED_AS_HUNG = "did not respond and was killed; for a debugger, set network.clock=real"
+FATES = {
+    "os.kill(os.getpid(), signal.SIGKILL)": "was killed by SIGKILL, perhaps for lack of memory",
+    "os.kill(os.getpid(), signal.SIGUSR2)": "was killed by SIGUSR2",
+    "os.kill(os.getpid(), signal.SIGSTOP)": KILLED_AS_HUNG,
+    "time.sleep(1e6)": KILLED_AS_HUNG,
+    "while True: pass": "computed without progress",
+}
+
+
+def test_the_round_goes_on_without_dead_and_hung_peers_and_names_them(round_of, inject, monkeypatch, caplog):
+    """Peers are killed, signalled, stopped, blocked and in an endless loop, one of each."""
+    local = round_of(sizes=(2 * PEERS,), quorum=2 * PEERS, tolerated_loss=0.5)
+    monkeypatch.setattr(local_round_clock, "STOPPED_SECONDS", 0.5)
+    monkeypatch.setattr(process_table, "LOOP_SECONDS", 2.0)
+    monkeypatch.setattr(process_table, "LOOP_SECONDS_A_PEER", 0.025)
+    inject(dict(enumerate(FATES)))
+    assert_lost(
+        launcher.play(dataclasses.replace(local, simulated_clock=True)), caplog, dict(enumerate(FATES.values()))
+    )
+
+
+def test_the_round_opens_without_a_peer_that_crashes_before_it_listens(local, inject, caplog):
+    inject({5: "1 / 0"}, event="Listening")
+    assert_lost(launcher.play(local), caplog, {5: "crashed:\nTraceback"})
 
 
 def test_without_proc_a_silent_peer_is_killed_after_the_longer_wait(local, inject, monkeypatch, caplog):
@@ -118,36 +123,40 @@ def test_without_proc_a_silent_peer_is_killed_after_the_longer_wait(local, injec
     state = local_round_clock._state
     monkeypatch.setattr(local_round_clock, "_state", lambda pid: state(pid).replace("T", ""))
     monkeypatch.setattr(local_round_clock, "UNKNOWN_SECONDS", 5.0)
-    inject("os.kill(os.getpid(), signal.SIGSTOP)")
-    assert_one_is_lost(play(local), caplog, "did not respond")
+    inject({5: "os.kill(os.getpid(), signal.SIGSTOP)"})
+    assert_lost(launcher.play(local), caplog, {5: "did not respond"})
 
 
 def test_only_the_first_traceback_is_printed(local, inject, caplog, capfd):
-    inject("1 / 0", event="Listening", peers=range(PEERS))
-    assert outcomes(play(local)) == {Outcome.FAILED: PEERS}
+    inject(dict.fromkeys(range(PEERS), "1 / 0"), event="Listening")
+    assert outcomes(launcher.play(local)) == {Outcome.FAILED: PEERS}
     (message,) = caplog.messages
     assert message.startswith("peers 0, 1, 2, 3, 4 and 7 more: the process crashed:\nTraceback")
     assert message.endswith("ZeroDivisionError: division by zero")
     assert "Traceback" not in capfd.readouterr().err
 
 
-@pytest.mark.parametrize("groups", [("zygote", "learner"), ("zygote",)])
-def test_nobody_is_killed_while_the_children_are_stopped(local, monkeypatch, groups):
+def test_nobody_is_killed_while_the_children_are_stopped_or_after_the_launcher_was_blocked(local, monkeypatch):
+    """All children are stopped, later all but the learner. Then an hour passes in which the launcher does not run."""
+    real, skipped = time.monotonic, [0.0]
+    monkeypatch.setattr(time, "monotonic", lambda: real() + skipped[-1])
     monkeypatch.setattr(local_round_clock, "STOPPED_SECONDS", 0.5)
 
-    def stop():
-        stopped = [started(module) for module in groups]
+    def stop(*modules):
+        stopped = [started(module) for module in modules]
         for group in stopped:
             os.killpg(group, signal.SIGSTOP)
         threading.Timer(3.0, lambda: [os.killpg(group, signal.SIGCONT) for group in stopped]).start()
 
-    assert events.transcript(play(local, stop).facts) == on_arrays(local)[0]
-
-
-def test_a_launcher_that_was_blocked_for_an_hour_kills_nobody(local, monkeypatch):
-    real, skipped = time.monotonic, [0.0]
-    monkeypatch.setattr(time, "monotonic", lambda: real() + skipped[-1])
-    assert outcomes(play(local, lambda: skipped.append(3600.0))) == {Outcome.REPORTED: PEERS}
+    faults = {
+        Joined: lambda: stop("zygote", "learner"),
+        Asked: lambda: stop("zygote"),
+        Reported: lambda: skipped.append(3600.0),
+    }
+    played = launcher.play(local, on_fact=lambda event: faults.pop(type(event), lambda: None)())
+    assert not faults
+    assert events.transcript(played.facts) == on_arrays(local)[0]
+    assert outcomes(played) == {Outcome.REPORTED: PEERS}
 
 
 @pytest.mark.parametrize("simulated", [True, False])
@@ -168,7 +177,7 @@ def test_an_error_while_the_peers_get_their_data_ends_the_run(local, monkeypatch
 
     monkeypatch.setattr(batches, "send_batch", full)
     with pytest.raises(TransportError, match=r"could not be handed over: .*No space left"):
-        play(local)
+        launcher.play(local)
 
 
 def test_a_round_needs_no_memfd_and_runs_no_file_of_the_working_directory(local, monkeypatch, tmp_path):
@@ -177,7 +186,7 @@ def test_a_round_needs_no_memfd_and_runs_no_file_of_the_working_directory(local,
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sys, "path", ["", *sys.path])
     monkeypatch.delattr(os, "memfd_create", raising=False)
-    assert outcomes(play(local)) == {Outcome.REPORTED: PEERS}
+    assert outcomes(launcher.play(local)) == {Outcome.REPORTED: PEERS}
 
 
 def test_children_import_the_launchers_package_even_if_another_is_installed(tmp_path):
