@@ -31,7 +31,14 @@ KEYS = Keys(randomness.replay(0, 0).identity())
 SMALL = ["--set", "data.peers=12", "--set", "clusters.count=1", "--set", "clusters.minimum_size=5"]
 COMMANDS = {
     "run": ["run", *SMALL],
-    "federate": ["federate", "--set", "data.peers=12"],
+    "federate": [
+        "federate",
+        "--set",
+        "data.peers=12",
+        "--set",
+        "updates.rounds=2",
+        "--set=updates.central_epsilon=0.2",
+    ],
     "audit": ["audit", "--engine", "processes", "--cluster-size", "8", "--flip", "0.1", "--trials", "2"],
     "measure": ["measure", "--engine", "processes", "--sizes", "8", "--peers", "16", "--out", "measured"],
 }
@@ -128,9 +135,11 @@ def test_a_round_in_which_all_miss_the_deadline_has_status_1(capsys, flag):
 
 
 @pytest.mark.processes
-@pytest.mark.parametrize("setting", ["policy.local_epsilon=0.1", "policy.minimum_size=13"])
-def test_a_round_that_the_peers_refuse_has_status_0(capsys, setting):
-    assert main([*COMMANDS["run"], "--json", "--set", setting]) == 0
+@pytest.mark.parametrize(
+    ("setting", "engine"), [("policy.local_epsilon=0.1", "processes"), ("policy.minimum_size=13", "virtual")]
+)
+def test_a_round_that_the_peers_refuse_has_status_0(capsys, setting, engine):
+    assert main([*COMMANDS["run"], "--json", "--set", setting, "--engine", engine]) == 0
     assert "reported" not in json.loads(capsys.readouterr().out)["outcomes"]
 
 
