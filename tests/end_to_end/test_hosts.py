@@ -3,8 +3,9 @@
 import os
 import signal
 import subprocess
-import threading
+import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 
 import msgspec
 import pytest
@@ -33,6 +34,20 @@ def once():
     return time.monotonic() - began
 print(min(once() for _ in range(10)))
 """
+# Runs `single_party peer SEED` on each host, in forks that share their imports and their standard output.
+PEERS = """
+import ctypes, io, os, sys, msgspec
+from p2p_labeldp.engines.processes import parent_death, single_party
+parent, specs = os.getpid(), msgspec.msgpack.decode(sys.stdin.buffer.read())
+for host, spec in specs.items():
+    if os.fork() == 0:
+        parent_death.tie(parent)
+        assert ctypes.CDLL(None).setns(os.open(f"/run/netns/{host}", os.O_RDONLY), 0) == 0
+        sys.argv[1:], sys.stdin = ["peer", sys.argv[1]], io.TextIOWrapper(io.BytesIO(spec))
+        os._exit(single_party.main())
+for _ in specs:
+    assert os.wait()[1] == 0
+"""
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -49,46 +64,33 @@ def round_trip(hosts):
 
 def played(study, hosts, seed):
     """Runs a round with the learner on the first host and one peer on each other host. Returns its events."""
-    listening = threading.Semaphore(0)
+    with ExitStack() as running:
 
-    def start(host, stdin, *arguments):
-        module = ("-m", "p2p_labeldp.engines.processes.single_party")
-        environment = {**os.environ, "OMP_NUM_THREADS": "1", "OPENBLAS_NUM_THREADS": "1"}
-        process = subprocess.Popen(
-            hosts.command(host, *module, *arguments), stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment
-        )
-        process.stdin.write(stdin)
-        process.stdin.close()
-        running.append(process)
-        return process
+        def start(command, given):
+            environment = {**os.environ, "OMP_NUM_THREADS": "1", "OPENBLAS_NUM_THREADS": "1"}
+            process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment)
+            running.callback(running.enter_context(process).kill)
+            process.stdin.write(msgspec.msgpack.encode(given))
+            process.stdin.close()
+            return process
 
-    def hear(process):
-        heard = []
-        for line in process.stdout:
-            heard.append(events.decode(line))
-            if isinstance(heard[-1], Listening):
-                listening.release()
-        return heard
-
-    running = []
-    try:
-        learner = start(0, msgspec.msgpack.encode(study.terms), "learner", hosts.address(0), str(LEARNER_PORT))
+        leading = ("-m", "p2p_labeldp.engines.processes.single_party", "learner", hosts.address(0), str(LEARNER_PORT))
+        learner = start(hosts.command(0, *leading), study.terms)
         where = Address(*parse_address(learner.stdout.readline().decode().strip()))
         ids = [Keys(randomness.replay(seed, i).identity()).peer_id for i in range(len(study))]
         places = [(hosts.address(i + 1), PORT) for i in range(len(study))]
-        for i, spec in enumerate(peer_specs(study, secrets=draw_secrets(study), ids=ids, places=places, learner=where)):
-            start(i + 1, msgspec.msgpack.encode(spec), "peer", str(seed))
-        with ThreadPoolExecutor(len(running)) as pool:
-            readers = [pool.submit(hear, process) for process in running]
-            for _ in range(len(study)):
-                assert listening.acquire(timeout=600)
-            learner.send_signal(signal.SIGUSR1)
-            return [fact for reader in readers for fact in reader.result()]
-    finally:
-        for process in running:
-            process.kill()
-            process.wait()
-            process.stdout.close()
+        specs = peer_specs(study, secrets=draw_secrets(study), ids=ids, places=places, learner=where)
+        by_host = {hosts.name(i + 1): msgspec.msgpack.encode(spec) for i, spec in enumerate(specs)}
+        peers = start([sys.executable, "-c", PEERS, str(seed)], by_host)
+        of_learner = running.enter_context(ThreadPoolExecutor(1)).submit(list, learner.stdout)
+        running.callback(learner.kill)  # so that the thread ends
+        heard, listening = [], 0
+        for event in map(events.decode, peers.stdout):
+            heard.append(event)
+            if isinstance(event, Listening) and (listening := listening + 1) == len(study):
+                learner.send_signal(signal.SIGUSR1)
+        assert listening == len(study)
+        return [*map(events.decode, of_learner.result()), *heard]
 
 
 def test_hosts_with_latency_and_packet_loss_give_the_same_round_as_the_virtual_engine(round_of):
