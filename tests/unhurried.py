@@ -15,6 +15,15 @@ COMMAND = (sys.executable, "-P", __file__)
 DEADLINES = ("--set=exchange.deadlines.join=300", "--set=exchange.deadlines.closing=60")
 SETTINGS = ("--set=exchange.quorum=3", *DEADLINES)
 
+
+def run(arguments):
+    """Runs the command in this process, and returns its exit status."""
+    usual, timetable.LEAST_LOOPBACK_SECONDS = timetable.LEAST_LOOPBACK_SECONDS, EXCHANGE_SECONDS
+    try:
+        return main(arguments)
+    finally:
+        timetable.LEAST_LOOPBACK_SECONDS = usual
+
+
 if __name__ == "__main__":
-    timetable.LEAST_LOOPBACK_SECONDS = EXCHANGE_SECONDS
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(run(sys.argv[1:]))

@@ -51,24 +51,17 @@ def test_three_peers_in_one_process_complete_a_round(tmp_path, capsys):
     file = tmp_path / "shard.json"
     file.write_text(json.dumps(shard_of(learner=address) | {"peers": members}))
     serving = ("learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--bind", "0.0.0.0", "--key", key)
-    commands = (
-        [*serving, "--json", *unhurried.SETTINGS],
-        ["shard", str(file), "--state", str(tmp_path / "state"), "--bind", "0.0.0.0", "--json"],
-    )
-    running = [
-        subprocess.Popen([*unhurried.COMMAND, *one], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        for one in commands
-    ]
-    try:
-        result, said = (process.communicate(timeout=900)[0] for process in running)
-    finally:
-        for process in running:
-            process.kill()
-            process.communicate()
+    sharing = ("shard", str(file), "--state", str(tmp_path / "state"), "--bind", "0.0.0.0", "--json")
+    with subprocess.Popen([*unhurried.COMMAND, *sharing], stdout=subprocess.PIPE, text=True) as shard:
+        try:
+            assert unhurried.run([*serving, "--json", *unhurried.SETTINGS]) == 0
+            said, _ = shard.communicate(timeout=900)
+        finally:
+            shard.kill()
     ends = [json.loads(line) for line in said.splitlines()]
     assert sorted(end["peer"] for end in ends) == sorted(ids)
     assert [end["outcome"] for end in ends] == ["reported"] * 3
-    assert json.loads(result)["outcomes"] == {"reported": 3}
+    assert json.loads(capsys.readouterr().out)["outcomes"] == {"reported": 3}
     assert len([*(tmp_path / "state").glob("*.state")]) == 3
 
 
@@ -98,7 +91,9 @@ def test_invalid_file_is_refused_in_one_line_without_its_secrets(tmp_path, capsy
 
 
 def test_exit_status_tells_a_locked_state_file_and_a_signal_from_an_outcome(tmp_path, monkeypatch, capsys):
-    (tmp_path / "shard.json").write_text(json.dumps(shard_of(peer={"port": free_ports(1)[0]})))
+    port, nobody = free_ports(2)
+    shard = shard_of(peer={"port": port}, learner=f"{'ab' * 32}@127.0.0.1:{nobody}")
+    (tmp_path / "shard.json").write_text(json.dumps(shard))
     command = ["shard", str(tmp_path / "shard.json"), "--state", str(tmp_path), "--quiet"]
 
     async def terminated(*_, **__):

@@ -1,13 +1,12 @@
 """A round by hand: a learner and three peers, each started as a command, with keys of their own."""
 
+import itertools
 import json
 import os
-import re
-import signal
 import socket
 import stat
-import subprocess
 import time
+from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
@@ -16,25 +15,34 @@ import unhurried
 from free_ports import free_ports
 from results.statement.secrecy import told
 
+from end_to_end.forked import Command
 from p2p_labeldp.cli.app import main
 
 CLASSES = "malignant,benign"
-PATIENCE = 900  # seconds until a command that should end counts as failed
+ADDRESS = r"([0-9a-f]{64}@127\.0\.0\.1:\d+);"
 
 
-def command(*arguments, **options):
-    return subprocess.Popen(
-        [*unhurried.COMMAND, *arguments],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        **options,
+@pytest.fixture
+def start(tmp_path):
+    """Starts a ``Command``. One that still runs at the end is killed."""
+    logs = (tmp_path / f"logs-{number}" for number in itertools.count())
+    with ExitStack() as running:
+        yield lambda *arguments, **options: running.enter_context(Command(*arguments, logs=next(logs), **options))
+
+
+def peer_command(folder, number, *, ids, places, learner):
+    """Returns the arguments of a peer. The first peer is the contact of the others."""
+    return (
+        *("peer", str(folder / "people" / f"{number}.json"), "--key", str(folder / f"{number}.key")),
+        *("--classes", CLASSES, "--listen", f"127.0.0.1:{places[number]}", "--learner", learner, "--json"),
+        *(("--contact", f"{ids[0]}@127.0.0.1:{places[0]}") if number else ()),
     )
 
 
 @pytest.mark.processes
 @pytest.mark.parametrize("kind", ["open", "allowlist", "of a manifest"])
-def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, kind):
+def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, start, kind):
+    """In the open round, the learner and the first peer run in new interpreters."""
     signed_before = kind == "of a manifest"
     assert main(["examples", "breast-cancer", "--count", "3", "--out", str(tmp_path / "people")]) == 0
     ids = []
@@ -58,25 +66,11 @@ def test_learner_and_three_peers_complete_a_round(tmp_path, capsys, kind):
         assert main(["manifest", "create", "by-hand", "--out", more[3], *more[:2], *unhurried.SETTINGS]) == 0
         assert round_key.exists()
     serve = ["learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--json", *unhurried.SETTINGS, *listed, *more]
-    learner = command(*serve, "--out", str(tmp_path / "out"))
-    running = [learner]
-    try:
-        address = re.search(r"[0-9a-f]{64}@127\.0\.0\.1:\d+", learner.stderr.readline())[0]
-        for i in range(3):
-            running.append(
-                command(
-                    *("peer", str(tmp_path / "people" / f"{i}.json"), "--key", str(tmp_path / f"{i}.key")),
-                    *("--classes", CLASSES, "--listen", f"127.0.0.1:{places[i]}", "--learner", address, "--json"),
-                    *(("--contact", f"{ids[0]}@127.0.0.1:{places[0]}") if i else ()),
-                    *brings[i],
-                )
-            )
-        ended = [json.loads(peer.communicate(timeout=PATIENCE)[0]) for peer in running[1:]]
-        result = json.loads(learner.communicate(timeout=PATIENCE)[0])
-    finally:
-        for process in running:
-            process.kill()
-            process.communicate()
+    learner = start(*serve, "--out", str(tmp_path / "out"), fresh=kind == "open")
+    address = learner.says(ADDRESS)[1]
+    commands = [peer_command(tmp_path, i, ids=ids, places=places, learner=address) for i in range(3)]
+    peers = [start(*commands[i], *brings[i], fresh=(kind, i) == ("open", 0)) for i in range(3)]
+    *ended, result = [json.loads(party.output()) for party in (*peers, learner)]
     assert not round_key.exists()
     if signed_before:
         assert main(serve) == 2  # the round's key is deleted, so no report can be decrypted again
@@ -171,7 +165,7 @@ def test_round_key_is_kept_if_the_learner_cannot_listen(signed, capsys):
 
 
 @pytest.mark.processes
-def test_restarted_learner_has_every_report(tmp_path, capsys):
+def test_restarted_learner_has_every_report(tmp_path, capsys, start):
     """The learner is killed when its peers have their roster. The same command then continues the round."""
     assert main(["examples", "breast-cancer", "--count", "3", "--out", str(tmp_path / "people")]) == 0
     for name in (*range(3), "learner"):
@@ -181,34 +175,18 @@ def test_restarted_learner_has_every_report(tmp_path, capsys):
     serving = ["learner", "by-hand", "--listen", f"127.0.0.1:{at}", "--key", str(tmp_path / "learner.key"), "--json"]
     # A restarted learner does not release its peers, so they stay until the closing deadline.
     serving += ["--out", str(tmp_path / "out"), *unhurried.SETTINGS, "--set=exchange.deadlines.closing=12"]
-    running = [command(*serving)]
-    try:
-        address = re.search(r"[0-9a-f]{64}@127\.0\.0\.1:\d+", running[0].stderr.readline())[0]
-        assert address.startswith(ids[3])
-        for i in range(3):
-            running.append(
-                command(
-                    *("peer", str(tmp_path / "people" / f"{i}.json"), "--key", str(tmp_path / f"{i}.key")),
-                    *("--classes", CLASSES, "--listen", f"127.0.0.1:{places[i]}", "--learner", address, "--json"),
-                    *(("--contact", f"{ids[0]}@127.0.0.1:{places[0]}") if i else ()),
-                )
-            )
-        for peer in running[1:]:
-            assert any("requested a member's flipped label" in line for line in iter(peer.stderr.readline, ""))
-        running[0].kill()
-        running[0].communicate()
-        assert not (tmp_path / "out" / "result.json").exists()
-        again = command(*serving)
-        running.append(again)
-        ended = [json.loads(peer.communicate(timeout=PATIENCE)[0]) for peer in running[1:4]]
-        out, told = again.communicate(timeout=PATIENCE)
-        result = json.loads(out)
-    finally:
-        for process in running:
-            process.kill()
-            process.communicate()
-    assert "it resumes its interrupted round" in told
-    assert "peers can join" not in told
+    learner = start(*serving)
+    address = learner.says(ADDRESS)[1]
+    assert address.startswith(ids[3])
+    peers = [start(*peer_command(tmp_path, i, ids=ids, places=places, learner=address)) for i in range(3)]
+    for peer in peers:
+        peer.says("requested a member's flipped label")
+    learner.kill()
+    assert not (tmp_path / "out" / "result.json").exists()
+    again = start(*serving)
+    *ended, result = [json.loads(party.output()) for party in (*peers, again)]
+    assert "it resumes its interrupted round" in again.said()
+    assert "peers can join" not in again.said()
     assert [one["outcome"] for one in ended] == ["reported"] * 3
     assert result["outcomes"] == {"reported": 3}
     assert "complete" not in result  # only incomplete results have this field
@@ -219,26 +197,22 @@ def test_restarted_learner_has_every_report(tmp_path, capsys):
 
 
 @pytest.mark.processes
-def test_peer_stopped_before_its_round_opens_abstains_and_exits_with_0(tmp_path):
+def test_peer_stopped_before_its_round_opens_abstains_and_exits_with_0(tmp_path, start):
     (tmp_path / "e.json").write_text('{"features": [1.0], "label": "malignant"}')
     assert main(["keygen", str(tmp_path / "e.key")]) == 0
     at, nobody = free_ports(2)
     waiting = ["peer", str(tmp_path / "e.json"), "--key", str(tmp_path / "e.key"), "--classes", CLASSES, "--json"]
-    peer = command(*waiting, "--listen", f"127.0.0.1:{at}", "--learner", f"{'0' * 64}@127.0.0.1:{nobody}")
-    try:
-        assert peer.stderr.readline().startswith("this peer is")
-        while True:  # until it accepts connections, since it prints no line
-            try:
-                socket.create_connection(("127.0.0.1", at)).close()
-                break
-            except ConnectionRefusedError:
-                continue
-        peer.send_signal(signal.SIGTERM)
-        out, _ = peer.communicate(timeout=PATIENCE)
-    finally:
-        peer.kill()
-        peer.communicate()
-    assert peer.returncode == 0
+    peer = start(*waiting, "--listen", f"127.0.0.1:{at}", "--learner", f"{'0' * 64}@127.0.0.1:{nobody}", fresh=True)
+    peer.says("^this peer is")
+    while True:  # until it accepts connections, since it prints no line
+        try:
+            socket.create_connection(("127.0.0.1", at)).close()
+            break
+        except ConnectionRefusedError:
+            time.sleep(0.001)
+    peer.process.terminate()
+    out = peer.output()
+    assert peer.process.exitcode == 0
     assert (json.loads(out)["outcome"], json.loads(out)["reason"]) == ("abstained", "not_ready")
 
 
@@ -304,7 +278,7 @@ def test_commands_for_deployments_have_no_seed_option(capsys):
 
 
 @pytest.mark.processes
-def test_three_peers_add_up_masked_counts_and_their_labels_are_spent(tmp_path, capsys, monkeypatch):
+def test_three_peers_add_up_masked_counts_and_their_labels_are_spent(tmp_path, capsys, monkeypatch, start):
     monkeypatch.chdir(tmp_path)
     assert main(["examples"]) == 0
     for number in range(4):
@@ -320,19 +294,14 @@ def test_three_peers_add_up_masked_counts_and_their_labels_are_spent(tmp_path, c
         f"--contact={ids[0]}@127.0.0.1:{ports[0]}",
     )
     peers = [("peer", f"people/{i}.json", *own[i], *known, "--max-epsilon=1") for i in range(3)]
-    running = [command(*serving, "--out=out"), *(command(*peer) for peer in peers)]
-    try:
-        result, *ended = [json.loads(process.communicate(timeout=PATIENCE)[0]) for process in running]
-        assert [one["outcome"] for one in ended] == ["reported"] * 3
-        assert (sum(result["sums"][0]), result["clusters"][0]["delta"]) == (3, 0)
-        assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
-        assert "in the masked sum of group 0 of 3" in capsys.readouterr().out
-        assert main(["report", "out"]) == 0
-        running += [command(*serving), command(*peers[0], "--label-budget=1.5")]
-        outcome, said = running[-1].communicate(timeout=PATIENCE)
-        assert json.loads(outcome)["reason"] == "label_spent"
-        assert "epsilon 2 in all, above 1.5" in said
-    finally:
-        for process in running:
-            process.kill()
-            process.communicate()
+    running = [start(*serving, "--out=out"), *(start(*peer) for peer in peers)]
+    result, *ended = [json.loads(party.output()) for party in running]
+    assert [one["outcome"] for one in ended] == ["reported"] * 3
+    assert (sum(result["sums"][0]), result["clusters"][0]["delta"]) == (3, 0)
+    assert main(["verify", "out", "--receipt", "0.key.state"]) == 0
+    assert "in the masked sum of group 0 of 3" in capsys.readouterr().out
+    assert main(["report", "out"]) == 0
+    start(*serving)
+    again = start(*peers[0], "--label-budget=1.5")
+    assert json.loads(again.output())["reason"] == "label_spent"
+    assert "epsilon 2 in all, above 1.5" in again.said()

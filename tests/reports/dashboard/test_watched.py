@@ -1,12 +1,12 @@
 """Chromium shows real rounds until they end. Skipped if there is no Chromium."""
 
 import asyncio
-import re
-import sys
+from contextlib import ExitStack
 
 import aiohttp
 import msgspec
 import pytest
+from end_to_end.forked import Command
 from free_ports import free_ports
 from reports.dashboard.browser import CHROMIUM, browser
 
@@ -35,18 +35,8 @@ RECORD = """
 """
 
 
-async def command(*arguments):
-    return await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "p2p_labeldp", *arguments, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE
-    )
-
-
-async def said(process, pattern):
-    """Returns the match in the first line of stderr that has the pattern."""
-    while line := (await process.stderr.readline()).decode():
-        if found := re.search(pattern, line):
-            return found[1]
-    pytest.fail(f"it ended without {pattern}")
+async def said(command, pattern):
+    return (await asyncio.to_thread(command.says, pattern))[1]
 
 
 def free_places(count):
@@ -98,18 +88,13 @@ async def test_a_seeded_run_is_shown_to_its_end_with_the_graph_of_label_requests
     async with browser(tmp_path) as new_tab:
         tab = await new_tab()
         (place,) = free_places(1)
-        process = await command("run", "--dashboard", place, *small, *STUDY)
-        try:
-            url = await said(process, r"dashboard: (\S+)")
+        with Command("run", "--dashboard", place, *small, *STUDY, logs=tmp_path / "logs") as run:
+            url = await said(run, r"dashboard: (\S+)\s")
             assert url == f"http://{place}/"
             watching = asyncio.ensure_future(all_cells(url))
             spoken = await followed(tab, url)
-            _, complaints = await process.communicate()
-        finally:
-            if process.returncode is None:
-                process.kill()
-                await process.wait()
-        assert process.returncode == 0, complaints
+            await asyncio.to_thread(run.output)
+        assert run.process.exitcode == 0, run.said()
         assert [phase for phase in PHASES if phase in spoken] == spoken
         assert {"Join", "Exchange", "Closing", "Report", "The round is over"} <= set(spoken)
         cells, _ = await watching
@@ -149,33 +134,27 @@ async def test_the_dashboard_of_a_deployed_learner_names_no_peer(tmp_path, capsy
         assert main(["keygen", key]) == 0
     ids = capsys.readouterr().out.split()
     at, page, *places = free_places(5)
-    running = []
     async with browser(tmp_path / "browser") as new_tab:
         tab = await new_tab()
-        try:
-            learner = await command("learner", "by-hand", "--json", "--listen", at, "--dashboard", page, *DEPLOYED)
-            running.append(learner)
-            url = await said(learner, r"dashboard: (\S+)")
+        with ExitStack() as running:
+            serving = ("learner", "by-hand", "--json", "--listen", at, "--dashboard", page, *DEPLOYED)
+            learner = running.enter_context(Command(*serving, logs=tmp_path / "learner"))
+            url = await said(learner, r"dashboard: (\S+)\s")
             watching = asyncio.ensure_future(all_cells(url))
             following = asyncio.ensure_future(followed(tab, url))
             address = await said(learner, r"([0-9a-f]{64}@\S+);")
-            contact = ()
+            contact, peers = (), []
             for number, place in enumerate(places):
-                peer = await command(
+                peer = Command(
                     "peer", str(tmp_path / "people" / f"{number}.json"), "--key", keys[number], "--listen", place,
-                    "--classes", "malignant,benign", "--learner", address, *contact,
+                    "--classes", "malignant,benign", "--learner", address, *contact, logs=tmp_path / f"peer-{number}",
                 )  # fmt: skip
-                running.append(peer)
+                peers.append(running.enter_context(peer))
                 contact = ("--contact", f"{ids[0]}@{places[0]}")
-            ends = [await one.communicate() for one in running]
+            result, *_ = [await asyncio.to_thread(party.output) for party in (learner, *peers)]
             spoken = await following
-        finally:
-            for one in running:
-                if one.returncode is None:
-                    one.kill()
-                    await one.wait()
-        assert learner.returncode == 0, ends
-        reported = msgspec.json.decode(ends[0][0])["outcomes"].get("reported", 0)  # three on an idle computer
+        assert learner.process.exitcode == 0, learner.said()
+        reported = msgspec.json.decode(result)["outcomes"].get("reported", 0)  # three on an idle computer
         assert {"Join", "Exchange", "Closing", "Report", "The round is over"} <= set(spoken)
         cells, stream = await watching
         assert cells["steps"]["accepted"] == reported
