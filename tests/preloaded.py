@@ -13,18 +13,24 @@ import os
 import socket
 import sys
 
-LIBRARIES = ("aiohttp.web", "dp_accounting", "joblib", "matplotlib.figure", "networkx", "p2p_labeldp.cli",
-             "p2p_labeldp.engines.virtual", "p2p_labeldp.experiment", "pandas", "scipy.stats", "sklearn.cluster",
-             "sklearn.datasets", "sklearn.linear_model", "sklearn.model_selection")  # fmt: skip
+LIBRARIES = ("aiohttp.web", "dp_accounting", "joblib", "matplotlib.figure", "networkx", "p2p_labeldp.api.audits",
+             "p2p_labeldp.engines.virtual", "p2p_labeldp.experiment", "p2p_labeldp.reports.terminal.result_table",
+             "pandas", "scipy.stats", "sklearn.cluster", "sklearn.datasets", "sklearn.linear_model",
+             "sklearn.model_selection")  # fmt: skip
 LONGEST_REQUEST = 1 << 20  # bytes
 
 
 def serve(path):
     """Runs a program for each connection, until the process is killed."""
     import importlib
+    import io
+
+    from p2p_labeldp import cli
 
     for library in LIBRARIES:
         importlib.import_module(library)
+    with contextlib.redirect_stdout(io.StringIO()):
+        cli.main(["configs"])  # typer imports its parsers at the first command
     gc.freeze()  # otherwise each fork visits, and so copies, all imported objects
     with socket.socket(socket.AF_UNIX) as listening:
         listening.bind(path)
