@@ -197,6 +197,7 @@ def _indicators(rows: Floats, low: Floats, high: Floats) -> npt.NDArray[np.bool_
 
 def _centroids(rows: Floats, count: int, seed: int) -> Floats:
     """Returns k-means centroids of standardised rows. Large inputs are sampled and split to avoid quadratic time."""
+    import sklearn.cluster  # noqa: F401  the limit below reaches only libraries that are loaded
     from threadpoolctl import threadpool_limits  # scikit-learn's own dependency
 
     # One thread: with several, scikit-learn adds the threads' sums in the order they finish, and a seed would not

@@ -2,6 +2,7 @@
 
 import inspect
 import itertools
+import os
 import subprocess
 import sys
 
@@ -199,6 +200,26 @@ def test_assigning_does_not_import_scikit_learn():
         f"C.from_payload({PAYLOAD!r}).assign([1.0]); sys.exit('sklearn' in sys.modules)"
     )
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
+
+
+FIRST_CLUSTERING = """
+import numpy, threadpoolctl
+from p2p_labeldp.data import clustering
+
+def watched(*arguments, kmeans=clustering._kmeans, **options):
+    centroids = kmeans(*arguments, **options)
+    print({pool["num_threads"] for pool in threadpoolctl.threadpool_info()})
+    return centroids
+
+clustering._kmeans = watched
+clustering._centroids(numpy.eye(4), 2, 0)
+"""
+
+
+def test_the_first_clustering_of_a_process_has_one_thread_too():
+    """With several threads, a seed could give different centroids."""
+    environment = os.environ | {"OMP_NUM_THREADS": "2"}
+    assert subprocess.check_output([sys.executable, "-c", FIRST_CLUSTERING], env=environment, text=True) == "{1}\n"
 
 
 def test_every_training_row_of_every_seed_lies_in_a_cluster_of_at_least_the_minimum():
