@@ -6,7 +6,7 @@ import platform
 import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from importlib import metadata
 from typing import Any
 
@@ -30,6 +30,7 @@ from p2p_labeldp.results.statement import StatementInputs
 from p2p_labeldp.results.statement.event_summary import tells_who_asked_whom
 
 _VERSIONED = ("numpy", "scipy", "scikit-learn", "networkx", "msgspec", "cryptography", "pynacl", "aiohttp")
+_version_of = cache(metadata.version)  # each lookup searches the disk
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -186,7 +187,7 @@ def save_run(done: Run, directory: RunDirectory) -> None:
 
 def versions() -> dict[str, str]:
     """Returns the versions of the software that a result depends on."""
-    found = {name.replace("-", "_"): metadata.version(name) for name in _VERSIONED}
+    found = {name.replace("-", "_"): _version_of(name) for name in _VERSIONED}
     return {"p2p_labeldp": __version__, "python": platform.python_version(), **found}
 
 
