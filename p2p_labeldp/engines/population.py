@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache, partial
+from itertools import groupby
 from typing import Any
 
 import numpy as np
@@ -93,20 +94,19 @@ def play(
             field="clusters",
         )
     sizes = _sizes(cluster, len(flip_probabilities))
-    thresholds = [randomized_response.flip_threshold(f, num_classes) for f in flip_probabilities]
     words = randomness.bulk_label_words(seed, 0, len(true), round_number)
     by_cluster = np.argsort(cluster, kind="stable")  # stable: members stay sorted by ordinal
     flipped, mates = np.empty(len(true), dtype=np.uint8), np.empty(len(true), dtype=np.int64)
     end = 0
-    for size, threshold in zip(sizes.tolist(), thresholds, strict=True):
-        members = by_cluster[end : end + size]
-        end += size
+    for (size, flip), alike in groupby(zip(sizes.tolist(), flip_probabilities, strict=True)):
+        threshold = randomized_response.flip_threshold(flip, num_classes)
+        members = by_cluster[end : end + size * len(list(alike))]
+        end += len(members)
         if not size:
             continue
-        own = words[members]
         flipped[members], chosen, _ = flip_and_select(
             true[members],
-            partial(_words_of, own),
+            partial(_words_of, words[members]),
             size=size,
             threshold=threshold,
             exchange=exchange,

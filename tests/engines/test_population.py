@@ -100,6 +100,19 @@ def test_the_numbers_of_clusters_do_not_matter():
     assert (a.mates == b.mates).all()
 
 
+@pytest.mark.parametrize("exchange", population.EXCHANGES)
+@pytest.mark.parametrize("num_classes", [2, 3])
+def test_consecutive_clusters_of_one_size_and_flip_have_the_round_of_separate_ones(monkeypatch, exchange, num_classes):
+    """They are computed together, unless empty clusters lie between them."""
+    monkeypatch.setattr(population, "CHUNK", 16)
+    clusters = np.random.default_rng(0).permutation(np.repeat(np.arange(8), [7, 7, 7, 7, 7, 4, 4, 7]))
+    labels, flips = np.arange(50) % num_classes, [0.1, 0.1, 0.1, 0.4, 0.4, 0.4, 0.4, 0.4]
+    same = {"seed": 1, "exchange": exchange, "num_classes": num_classes}
+    together, separate = play(labels, clusters, flips, **same), play(labels, 2 * clusters, np.repeat(flips, 2), **same)
+    assert together.flipped.tolist() == separate.flipped.tolist()
+    assert together.mates.tolist() == separate.mates.tolist()
+
+
 def test_without_flips_reports_are_the_labels_of_selected_members():
     labels = np.arange(50) % 2
     played = play(labels, equal_clusters(2, 25), [0.0, 0.0], seed=1)
