@@ -37,7 +37,7 @@ class StateMachine(ABC):
         self._effects: list[Effect] = []
         self._sent: dict[int, tuple[Continuation, Address, Message, float]] = {}
         self._next_send = 0
-        self._alarms: dict[str, float] = {}
+        self._alarms: dict[str, tuple[float, str]] = {}  # name -> time and name
         self._next: tuple[float, str] = NEVER  # the earliest timer, cached because every message needs it
         self._handlers: dict[str, Callable[[float], None]] = {}
 
@@ -108,15 +108,15 @@ class StateMachine(ABC):
         """Sets the timer ``name`` to the time ``at``, and its handler if given. This replaces an earlier setting."""
         if handler is not None:
             self._handlers[name] = handler
-        self._alarms[name] = at
-        if (at, name) <= self._next:
-            self._next = (at, name)
+        self._alarms[name] = alarm = (at, name)
+        if alarm <= self._next:
+            self._next = alarm
         elif self._next[1] == name:
             self._find_next_alarm()
 
     def hasten_alarm(self, name: str, at: float) -> None:
         """Moves a timer to the time ``at`` if it is set to a later time."""
-        if at < self._alarms.get(name, -math.inf):
+        if name in self._alarms and at < self._alarms[name][0]:
             self.set_alarm(name, at)
 
     def clear_alarm(self, name: str) -> None:
@@ -126,7 +126,7 @@ class StateMachine(ABC):
             self._find_next_alarm()
 
     def _find_next_alarm(self) -> None:
-        self._next = min(zip(self._alarms.values(), self._alarms, strict=True), default=NEVER)
+        self._next = min(self._alarms.values()) if self._alarms else NEVER
 
     def observe(self, fact: Event) -> None:
         """Publishes an event that a restart does not need."""
