@@ -6,6 +6,7 @@
 import importlib
 import json
 import pkgutil
+import random
 import re
 import tomllib
 import tracemalloc
@@ -14,7 +15,6 @@ from pathlib import Path
 
 import msgspec
 import pytest
-from altering import choose, damage
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -141,52 +141,45 @@ ODD = [
 ODD += [[[]], {"": []}, {1: 2}, ["a", 1, None], [1e308] * 5]
 
 
-def leaves(value, path=()):
-    yield path
-    items = value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ()
-    for key, inner in items:
-        yield from leaves(inner, (*path, key))
+def variants(value):
+    """Yields the value with each nested value replaced by each of ``ODD``, and removed or repeated."""
+    yield from ODD
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            yield {name: kept for name, kept in value.items() if name != key}
+            yield from (value | {key: other} for other in variants(inner))
+    elif isinstance(value, list):
+        for at, inner in enumerate(value):
+            yield value[:at] + value[at:] * 2
+            yield from ([*value[:at], other, *value[at + 1 :]] for other in variants(inner))
 
 
-def with_other(value, path, other):
-    if not path:
-        return other
-    copy = dict(value) if isinstance(value, dict) else list(value)
-    copy[path[0]] = with_other(copy[path[0]], path[1:], other)
-    return copy
+def swapped(case):
+    """Returns the encoded ``variants`` of the valid value. Plain bytes have no parts, and stay as they are."""
+    if case.form == "bytes":
+        return [case.valid]
+    if case.form == "json":
+        return [json.dumps(value, default=repr).encode() for value in variants(json.loads(case.valid))]
+    return [msgspec.msgpack.encode(value) for value in variants(msgspec.msgpack.decode(case.valid))]
 
 
-def swapped(data, form, draw):
-    """Changes the type of one nested value, removes it or repeats it."""
-    if form == "bytes":
-        return data
-    loads, dumps = (
-        (json.loads, lambda v: json.dumps(v, default=repr).encode())
-        if form == "json"
-        else (
-            msgspec.msgpack.decode,
-            msgspec.msgpack.encode,
-        )
-    )
-    tree = loads(data)
-    path = choose(draw, sorted(leaves(tree), key=repr))
-    if path and draw(st.booleans()):
-        parent = tree
-        for key in path[:-1]:
-            parent = parent[key]
-        rest = (
-            {k: v for k, v in parent.items() if k != path[-1]}
-            if isinstance(parent, dict)
-            else parent[: path[-1]] + parent[path[-1] :] * 2
-        )
-        return dumps(with_other(tree, path[:-1], rest))
-    return dumps(with_other(tree, path, choose(draw, ODD)))
-
-
-@st.composite
-def wrong(draw, case):
-    """Returns the valid bytes or those of another value, usually with a fault."""
-    return damage(draw, swapped(case.valid, case.form, draw) if draw(st.booleans()) else case.valid)
+def damaged(data, rng):
+    """Returns the bytes with one to three faults."""
+    hurt = bytearray(data)
+    for _ in range(rng.randint(1, 3)):
+        at = rng.randrange(len(hurt) or 1)
+        match rng.choice(["flip", "truncate", "extend", "insert", "repeat"]):
+            case "flip" if hurt:
+                hurt[at] ^= 1 << rng.randrange(8)
+            case "truncate":
+                del hurt[at:]
+            case "extend":
+                hurt += rng.randbytes(rng.randint(1, 40))
+            case "insert":
+                hurt[at:at] = rng.randbytes(rng.randint(1, 5))
+            case "repeat":
+                hurt[at:at] = hurt[at : at + rng.choice([20, 200])]
+    return bytes(hurt)
 
 
 HEADS = [b"\xdd", b"\xdf", b"\xc6", b"\xdb", b"\xc9"]  # array, map, bytes, text, extension of four bytes' length
@@ -213,21 +206,19 @@ def test_valid_bytes_decode(name):
     assert not isinstance(comes_to(DECODERS[name], DECODERS[name].valid), Exception)
 
 
-@pytest.mark.parametrize("name", DECODERS)
 @settings(max_examples=60)
 @given(data=st.binary(max_size=300))
-def test_any_bytes_are_a_value_or_a_refusal(name, data):
-    comes_to(DECODERS[name], data)
+def test_any_bytes_are_a_value_or_a_refusal(data):
+    for case in DECODERS.values():
+        comes_to(case, data)
 
 
 @pytest.mark.parametrize("name", DECODERS)
 def test_damaged_bytes_are_a_value_or_a_refusal(name):
-    @settings(max_examples=120)
-    @given(data=wrong(DECODERS[name]))
-    def decode(data):
-        comes_to(DECODERS[name], data)
-
-    decode()
+    case, rng = DECODERS[name], random.Random(name)
+    others = swapped(case)
+    drop(case, others)
+    drop(case, (damaged(data, rng) for data in [case.valid] * 100 + rng.choices(others, k=50)))
 
 
 @pytest.mark.parametrize("name", DECODERS)
