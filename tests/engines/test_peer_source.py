@@ -47,12 +47,12 @@ def test_rounds_of_state_machines_conform_and_missing_self_selection_is_detected
     """Fails by chance with probability 1e-9."""
     peers = source(peers=128)
     labels = none_one_or_all(peers.whole_rounds(64), 8)
+    play, rounds = virtual.play, {}
+    monkeypatch.setattr(virtual, "play", lambda local: rounds.setdefault(local.seed, play(local)))
     assert audit_of_rounds(peers.draw_rounds(labels=labels), flip_probability=0.1).verdict is ConformanceVerdict.PASS
 
-    play = virtual.play
-
     def without_oneself(local):
-        played = play(local)
+        played = rounds[local.seed]
         events = [
             event.__class__(peer=event.peer, mate=event.peer // 8 * 8 + (event.peer + 1) % 8)
             if isinstance(event, Asked) and event.mate == event.peer
@@ -115,6 +115,7 @@ def test_labels_that_fill_no_round_are_refused():
             source().draw_rounds(labels=np.zeros(shape, dtype=np.uint8))
 
 
+@pytest.mark.usefixtures("without_figure_files")
 def test_the_commands_take_the_virtual_engine(capsys, tmp_path):
     asked = ["--engine", "virtual", "--peers", "32", "--json"]
     assert main(["audit", "--cluster-size", "8", "--flip", "0.1", "--trials", "10", *asked]) == 0

@@ -41,18 +41,14 @@ def hashes(monkeypatch):
     return lambda: [network.trace_hash for network in networks]
 
 
-def test_the_same_seed_gives_the_same_trace_and_another_seed_another_one(round_of, hashes):
+def test_the_same_seed_gives_the_same_trace_and_another_seed_latency_or_gossip_period_another_one(round_of, hashes):
     for seed in (7, 7, 8):
         virtual.play(round_of(seed=seed, topology_seed=7))
-    first, again, other = hashes()
-    assert first == again != other
-
-
-def test_the_trace_depends_on_latency_and_gossip_period(round_of, hashes):
-    virtual.play(round_of(seed=7))
     virtual.play(round_of(seed=7), latency=(0.002, 0.02))
     virtual.play(round_of(seed=7, gossip_period=1.1))
-    assert len(set(hashes())) == 3
+    first, again, *others = hashes()
+    assert first == again
+    assert len({first, *others}) == 4
 
 
 SCRIPT = """
@@ -103,16 +99,19 @@ def test_a_flipped_label_is_not_among_the_events_of_a_run(round_of):
 
 
 def test_only_in_memory_networks_create_transparent_keys():
-    uses = set()
+    uses, watched = set(), {"transparent_keys", "_TransparentKeys"}
     for path in PACKAGE.rglob("*.py"):
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+        source = path.read_text(encoding="utf-8")
+        if not any(name in source for name in watched):
+            continue
+        for node in ast.walk(ast.parse(source)):
             names = {
                 ast.Name: lambda n: [n.id],
                 ast.Attribute: lambda n: [n.attr],
                 ast.ImportFrom: lambda n: [alias.name for alias in n.names],
                 ast.ClassDef: lambda n: [n.name],
             }.get(type(node), lambda _: [])(node)
-            if {"transparent_keys", "_TransparentKeys"} & set(names):
+            if watched & set(names):
                 uses.add(path.relative_to(PACKAGE).as_posix())
     assert uses == {"engines/virtual.py", "updates/engines/virtual.py", "updates/engines/masked.py"}
 

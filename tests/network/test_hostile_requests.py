@@ -172,7 +172,7 @@ async def test_without_the_limit_on_headers_an_endless_one_is_stored(what):
         head, chunk = ENDLESS[what](one.place)
         _, writer = await asyncio.open_connection(one.place.host, one.place.port)
         writer.write(head)
-        for _ in range(400):
+        for _ in range(4 * QUIET // 3 // len(chunk)):
             writer.write(chunk)
             await writer.drain()
         await one.grows_beyond(QUIET)

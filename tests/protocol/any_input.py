@@ -76,6 +76,7 @@ class AnyInput(RuleBasedStateMachine):
         self.sends = {}  # what was sent and not yet answered
         self.facts = []
         self.sent = []
+        self._going_well = False  # then no input may raise
 
     def make(self):
         raise NotImplementedError
@@ -100,13 +101,14 @@ class AnyInput(RuleBasedStateMachine):
         self.machine = self.make()
         if until is None:
             return
+        self._going_well = True
         self.starts()
         self.introduce()
         while (due := self.machine.wake_at()) is not None and due <= until:
             self.now = due
             self.step(lambda: self.machine.wake(self.now))
             self.all_are_answered(list(self.sends))
-        self.now = max(self.now, until)
+        self.now, self._going_well = max(self.now, until), False
 
     def all_are_answered(self, send_ids):
         for send_id in send_ids:
@@ -115,7 +117,7 @@ class AnyInput(RuleBasedStateMachine):
 
     def step(self, action):
         """Passes one input. Returns the result of the state machine, or None if it raised."""
-        before = snapshot(self.machine)
+        before = None if self._going_well else snapshot(self.machine)
         try:
             result = action()
         except LocalProtocolError:

@@ -81,16 +81,13 @@ def test_an_impossible_rate_is_rejected_with_its_field(field, wrong):
 # -- honest rounds --------------------------------------------------------------------------------------------------
 
 
-def refusals(scene, *, sender_rate=SENDER_RATE, total_rate=TOTAL_RATE, learners_rate=LEARNERS_RATE):
-    """Counts the requests of a round that servers with these rates would have refused."""
+def refuses(scene, *, sender_rate=SENDER_RATE, total_rate=TOTAL_RATE, learners_rate=LEARNERS_RATE):
+    """Whether servers with these rates would have refused any request of a round."""
     recipients = {to for _, _, to, _, _ in scene.traffic}
     totals = {to: Limiter(learners_rate if to == scene.learner else total_rate, capacity=1) for to in recipients}
     senders = {to: Limiter(sender_rate) for to in recipients}
-    found = 0
-    for now, sender, to, _, _ in sorted(scene.traffic, key=lambda said: said[0]):
-        found += totals[to].charge(b"", now) > 0
-        found += senders[to].charge(sender, now) > 0
-    return found
+    in_order = sorted(scene.traffic, key=lambda said: said[0])
+    return any(totals[to].charge(b"", now) or senders[to].charge(sender, now) for now, sender, to, _, _ in in_order)
 
 
 ROUNDS = {
@@ -111,8 +108,8 @@ def test_honest_rounds_with_default_phase_lengths_stay_within_the_rates(round_of
         local.neighbours[:] = [[], *[[0]] * (len(local) - 1)]
     scene = Scene(local).play()
     assert len(scene.ends()) == len(local)
-    assert refusals(scene) == 0
+    assert not refuses(scene)
     low = Rate(per_second=0.2, burst=1.0)
-    assert refusals(scene, sender_rate=low) > 0  # control: lower rates would refuse requests
-    assert refusals(scene, total_rate=low) > 0
-    assert refusals(scene, learners_rate=low) > 0
+    assert refuses(scene, sender_rate=low)  # control: lower rates would refuse requests
+    assert refuses(scene, total_rate=low)
+    assert refuses(scene, learners_rate=low)

@@ -68,8 +68,13 @@ def test_without_faults_all_peers_report_and_each_asks_one_member(round_of):
     assert scene.facts(Flipped) == []  # kept by its peer
 
 
-def test_only_peers_that_selected_a_crashed_member_abstain(tolerant):
-    _, member, askers = popular(tolerant)
+@pytest.fixture(scope="module")
+def undisturbed(tolerant):
+    return popular(tolerant)
+
+
+def test_only_peers_that_selected_a_crashed_member_abstain(tolerant, undisturbed):
+    _, member, askers = undisturbed
     scene = Scene(tolerant)
     scene.lose(member, EARLY)
     ends = scene.play().ends()
@@ -81,8 +86,8 @@ def test_only_peers_that_selected_a_crashed_member_abstain(tolerant):
     assert all(len(whom) == 1 for whom in asked(scene).values())
 
 
-def test_peers_whose_selected_member_crashes_before_the_closing_phase_abstain(tolerant):
-    _, member, askers = popular(tolerant)
+def test_peers_whose_selected_member_crashes_before_the_closing_phase_abstain(tolerant, undisturbed):
+    _, member, askers = undisturbed
     scene = Scene(tolerant)
     scene.lose(member, AFTER_ASKS)
     ends = scene.play().ends()
@@ -91,15 +96,15 @@ def test_peers_whose_selected_member_crashes_before_the_closing_phase_abstain(to
 
 
 @pytest.mark.parametrize("until", [float("inf"), 24.0])
-def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(tolerant, until):
-    _, member, askers = popular(tolerant)
+def test_a_peer_whose_selected_member_is_silent_abstains_and_asks_no_other(tolerant, undisturbed, until):
+    usual, member, askers = undisturbed
     scene = Scene(tolerant, deaf={member: lambda now: now < until}).play()
     assert scene.unheard >= len(askers)
     ends = scene.ends()
     assert {ends[i] for i in askers} == {(Outcome.ABSTAINED, Reason.MATE_TIMEOUT)}
     assert {ends[i] for i in range(20) if i not in askers} == {REPORTED}
     assert set(ends) == set(range(20))
-    assert scene.mates() == Scene(tolerant).play().mates()
+    assert scene.mates() == usual.mates()
     assert all(len(whom) == 1 for whom in asked(scene).values())
 
 
@@ -213,8 +218,14 @@ def test_a_cluster_below_the_minimum_abstains_and_the_others_report(round_of):
 # -- only the sealed label depends on the label -----------------------------------------------------------------------
 
 
+@pytest.fixture(scope="module")
+def victim_and_its_member(round_of):
+    usual, victim, _ = popular(round_of(seed=5, sizes=(20,)))
+    return victim, usual.mates()[victim]
+
+
 @pytest.mark.parametrize("fault", ["none", "gone", "deaf", "small", "learner gone"])
-def test_messages_do_not_depend_on_a_peers_label(round_of, fault):
+def test_messages_do_not_depend_on_a_peers_label(round_of, victim_and_its_member, fault):
     def play(label):
         labels = [0, 1] * 10
         labels[victim] = label
@@ -228,8 +239,7 @@ def test_messages_do_not_depend_on_a_peers_label(round_of, fault):
             scene.lose_learner(EARLY)
         return scene.play()
 
-    usual, victim, _ = popular(round_of(seed=5, sizes=(20,)))
-    member = usual.mates()[victim]
+    victim, member = victim_and_its_member
     zero, one = play(0), play(1)
     assert zero.deliveries() == one.deliveries()
     assert len(zero.deliveries()) > 100
