@@ -7,6 +7,7 @@ import gc
 import multiprocessing
 import os
 import re
+import signal
 import sys
 import time
 
@@ -66,6 +67,7 @@ class Command:
 
 def _run(arguments, environment, out, err, fresh):
     gc.freeze()  # otherwise the fork visits, and so copies, all imported objects
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job of a shell script would ignore it
     os.environ.clear()
     os.environ.update(environment)
     for number, file in ((1, out), (2, err)):

@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from engines.processes.test_launcher import processes_of, started, wait_for
+from engines.processes.test_launcher import MOMENTS, assert_that_a_signal_leaves_no_process, processes_of
 from free_ports import free_ports
 from network.http.wire import ADA, BEN, Place, ask, client, clock, listening, parsed, request, send
 from network.test_peers import REPORTED, SKEW, play
@@ -256,19 +256,10 @@ async def test_8_ten_thousand_distinct_hosts_from_one_client_need_no_more_descri
 
 
 @pytest.mark.processes
-@pytest.mark.parametrize("at_least", [5, 40], ids=["while spawning", "in the middle"])
-def test_9_two_seconds_after_the_launcher_is_killed_no_peer_runs_and_a_new_start_works(at_least):
-    for _ in range(2):  # the second is the next start
-        run = started(peers=40)
-        try:
-            wait_for(lambda run=run: len(processes_of(run.pid)) >= at_least, seconds=300)
-            run.kill()
-            run.join(60)
-            assert not run.is_alive()
-            wait_for(lambda run=run: not processes_of(run.pid), seconds=2)
-        finally:
-            run.kill()
-            run.join()
+@pytest.mark.parametrize("moment", MOMENTS)
+def test_9_two_seconds_after_the_launcher_is_killed_no_peer_runs_and_a_new_start_works(moment, tmp_path):
+    for start in ("first", "next"):
+        assert_that_a_signal_leaves_no_process(signal.SIGKILL, moment, tmp_path / start)
 
 
 # -- 10: SIGTERM while a viewer is connected --------------------------------------------------------------------------

@@ -7,7 +7,6 @@ import collections
 import contextlib
 import dataclasses
 import math
-import multiprocessing
 import os
 import re
 import signal
@@ -22,10 +21,10 @@ from pathlib import Path
 import numpy as np
 import pytest
 from contracts.engines import accuracy, on_arrays
+from end_to_end.forked import Command
 from scipy.stats import chi2
 
 from p2p_labeldp import config, events, experiment
-from p2p_labeldp.cli.app import main
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.engines import virtual
 from p2p_labeldp.engines.processes import launcher
@@ -142,21 +141,6 @@ def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fa
     assert not processes_of(os.getpid())
 
 
-def started(*, peers=60):
-    """Starts ``run`` with ``peers`` processes, in a fork of a server that has done the slow imports."""
-    command = ["run", "--quiet", "--set", "data.name=synthetic"]
-    settings = (f"data.peers={peers}", "clusters.count=2", "clusters.minimum_size=5", "exchange.deadlines.join=30")
-    for setting in settings:
-        command += ["--set", setting]
-    forks = multiprocessing.get_context("forkserver")
-    forks.set_forkserver_preload(
-        [main.__module__, launcher.__name__, "networkx", "sklearn.cluster", "sklearn.datasets"]
-    )
-    run = forks.Process(target=main, args=(command,))
-    run.start()
-    return run
-
-
 LOOK_SECONDS = 0.05
 
 
@@ -169,19 +153,26 @@ def wait_for(condition, *, seconds):
     assert condition(), "it did not happen in time"
 
 
+MOMENTS = {"while spawning": 5, "in the middle": 60}  # processes that run by then
+
+
+def assert_that_a_signal_leaves_no_process(number, moment, logs):
+    """Starts ``run``, and sends the signal to its launcher. Two seconds after its end, no process may be left."""
+    settings = ("data.name=synthetic", "data.peers=60", "clusters.count=2", "clusters.minimum_size=5")
+    settings += ("exchange.deadlines.join=30",)
+    with Command("run", "--quiet", *(f"--set={setting}" for setting in settings), logs=logs) as run:
+        pid = run.process.pid
+        wait_for(lambda: len(processes_of(pid)) >= MOMENTS[moment], seconds=300)
+        os.kill(pid, number)
+        run.process.join(60)
+        assert run.process.exitcode not in (None, 0), run.said()
+        wait_for(lambda: not processes_of(pid), seconds=2)
+
+
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGINT, signal.SIGTERM])
-@pytest.mark.parametrize("at_least", [5, 60], ids=["while spawning", "in the middle"])
-def test_no_process_is_left_two_seconds_after_the_launcher_is_ended(number, at_least):
-    run = started()
-    try:
-        wait_for(lambda: len(processes_of(run.pid)) >= at_least, seconds=300)
-        os.kill(run.pid, number)
-        run.join(60)
-        assert not run.is_alive()
-        wait_for(lambda: not processes_of(run.pid), seconds=2)
-    finally:
-        run.kill()
-        run.join()
+@pytest.mark.parametrize("moment", MOMENTS)
+def test_no_process_is_left_two_seconds_after_the_launcher_is_ended(number, moment, tmp_path):
+    assert_that_a_signal_leaves_no_process(number, moment, tmp_path / "logs")
 
 
 MARK = b"\x3f\xe0MARK"  # the first six bytes of a number near 1/2; the last two number the peer
