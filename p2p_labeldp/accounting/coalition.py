@@ -99,7 +99,10 @@ class Coalition:
     def members(self, pool: int, reports: int) -> Classes:
         """Returns the parameters of resampling with ``pool`` members and ``reports`` reports."""
         return Classes(
-            cluster_size=pool, num_classes=self.num_classes, flip_probability=self.flip_probability, reports=reports
+            cluster_size=pool,
+            num_classes=self.num_classes,
+            flip_probability=self.flip_probability,
+            reports=reports,
         )
 
 

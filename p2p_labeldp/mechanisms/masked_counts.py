@@ -186,7 +186,13 @@ class MaskedCounts:
         return {cluster: by_size[peers if one_group else size] for cluster, size in enumerate(sizes) if size}
 
     def release(
-        self, labels: Labels, clusters: Labels, *, count: int, rng: random.Random, words: ShareWords | None = None
+        self,
+        labels: Labels,
+        clusters: Labels,
+        *,
+        count: int,
+        rng: random.Random,
+        words: ShareWords | None = None,
     ) -> Released:
         """Releases noisy class counts, and for each member a label drawn from the noisy counts of its cluster.
 

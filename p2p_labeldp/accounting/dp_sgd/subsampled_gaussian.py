@@ -14,17 +14,11 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
-import numpy as np
-
-from p2p_labeldp.accounting.distributions.binomial import Floats
 from p2p_labeldp.accounting.dp_sgd import renyi
 from p2p_labeldp.accounting.ranges import check_count
 from p2p_labeldp.errors import ConfigurationError, check_number
-
-if TYPE_CHECKING:
-    from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
 
 Relation = Literal["replace", "add_or_remove"]
 
@@ -76,10 +70,22 @@ class SubsampledGaussian:
 
         It is infinite if the rounding error of composing all steps reaches ``delta``.
         """
+        from dp_accounting import NeighboringRelation
+        from dp_accounting.pld import privacy_loss_distribution as pld
+
         remaining_delta = check_supported_delta(delta) - CONVOLUTION_ERROR * self.steps
         if remaining_delta <= 0:
             return math.inf
-        step = step_losses(self.noise_multiplier, self.sampling_probability, self._interval, relation)
+        neighbours = {
+            "replace": NeighboringRelation.REPLACE_ONE,
+            "add_or_remove": NeighboringRelation.ADD_OR_REMOVE_ONE,
+        }
+        step = pld.from_gaussian_mechanism(
+            self.noise_multiplier,
+            sampling_prob=self.sampling_probability,
+            value_discretization_interval=self._interval,
+            neighboring_relation=neighbours[relation],
+        )
         return float(step.self_compose(self.steps).get_epsilon_for_delta(remaining_delta))
 
     def rdp_epsilon(self, delta: float) -> float:
@@ -100,43 +106,10 @@ class SubsampledGaussian:
         return max(INTERVAL, reach / MOST_POINTS, coarse)
 
 
-def step_losses(z: float, q: float, interval: float, relation: Relation) -> PrivacyLossDistribution:
-    """Returns dp-accounting's ``from_gaussian_mechanism`` for noise z and sampling probability q, without its loop."""
-    from dp_accounting.pld import pld_pmf
-    from dp_accounting.pld.privacy_loss_distribution import PrivacyLossDistribution
-    from dp_accounting.pld.privacy_loss_mechanism import AdjacencyType, GaussianPrivacyLoss
-
-    masses = []
-    for change in {"replace": ["REPLACE"], "add_or_remove": ["REMOVE", "ADD"] if q < 1 else ["REMOVE"]}[relation]:
-        pair = GaussianPrivacyLoss(z, sampling_prob=q, adjacency_type=AdjacencyType[change])
-        ends = pair.connect_dots_bounds()
-        low, high = math.floor(ends.epsilon_lower / interval), math.ceil(ends.epsilon_upper / interval)
-        losses = np.arange(low, high + 1) * interval
-        with np.errstate(all="ignore"):
-            outputs = _outputs_at(losses, z, q, change)
-            deltas = np.clip(pair.mu_upper_cdf(outputs) - np.exp(losses + pair.mu_lower_log_cdf(outputs)), 0, 1)
-        special = ~np.isfinite(outputs) | (losses == 0)
-        deltas[special] = pair.get_delta_for_epsilon(losses[special])
-        masses.append(pld_pmf.create_pmf_pessimistic_connect_dots_fixed_gap(interval, low, high, deltas))
-    return PrivacyLossDistribution(*masses)
-
-
-def _outputs_at(losses: Floats, z: float, q: float, change: str) -> Floats:
-    """Returns the noisy sum that has each privacy loss, in dp-accounting's order of operations. NaN if none has it."""
-    if change == "REPLACE":
-        log_sinh = np.abs(losses) / 2 + np.log1p(-np.exp(-np.abs(losses))) - math.log(2)
-        log_term = 0.5 * (1 / z) ** 2 + np.log1p(-q) - math.log(q) + log_sinh
-        asinh = np.logaddexp(0.5 * np.logaddexp(0, 2 * log_term), log_term)
-        return np.asarray(z**2 * (-np.sign(losses) * asinh - losses / 2))
-    scaled = (losses if change == "REMOVE" else -losses) + np.log(1 / q)
-    shift = (scaled + np.log1p(-np.exp(np.log(1 / q - 1) - scaled))) * z**2
-    return np.asarray(-0.5 - shift if change == "REMOVE" else 1 + (shift - 0.5))
-
-
 def noise_for(
     *, epsilon: float, delta: float, sampling_probability: float, steps: int, relation: Relation = "replace"
 ) -> float:
-    """Returns ``least_noise`` for the PLD epsilon at ``delta``. Each evaluation takes about 0.2 s."""
+    """Returns ``least_noise`` for the PLD epsilon at ``delta``. Each evaluation takes about half a second."""
 
     def spent(noise: float) -> float:
         tried = SubsampledGaussian(noise_multiplier=noise, sampling_probability=sampling_probability, steps=steps)

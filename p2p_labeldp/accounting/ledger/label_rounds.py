@@ -209,7 +209,10 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
 
     def _classes(self, members: Members, size: int, reports: int | None) -> Classes:
         return Classes(
-            cluster_size=size, num_classes=self.num_classes, flip_probability=members.flip_probability, reports=reports
+            cluster_size=size,
+            num_classes=self.num_classes,
+            flip_probability=members.flip_probability,
+            reports=reports,
         )
 
     def _coalition(self, members: Members, colluders: int) -> Coalition:

@@ -22,7 +22,7 @@ from p2p_labeldp.accounting.distributions.binomial import likely_range, pmf
 from p2p_labeldp.accounting.distributions.hockey_stick import Pair
 from p2p_labeldp.accounting.distributions.lower_tail import TAIL
 from p2p_labeldp.accounting.dp_sgd import gaussian
-from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, SubsampledGaussian, step_losses
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import LEAST_DELTA, SubsampledGaussian
 from p2p_labeldp.accounting.ledger import privacy_profile
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import ConfigurationError
@@ -291,9 +291,17 @@ class UpdateRounds(SeenInPart, frozen=True, kw_only=True, tag="updates"):
 
 @lru_cache(maxsize=64)
 def _noisy_steps(steps: NoisySteps) -> PrivacyLossDistribution:
+    from dp_accounting import NeighboringRelation
+    from dp_accounting.pld import privacy_loss_distribution as pld
+
     once = steps.sampling_probability == 1  # then all steps are one Gaussian mechanism
     noise = steps.noise_multiplier / math.sqrt(steps.steps if once else 1)
     if noise < LEAST_NOISE:
         return privacy_profile.no_privacy()
-    step = step_losses(noise, steps.sampling_probability, privacy_profile.INTERVAL, "replace")
+    step = pld.from_gaussian_mechanism(
+        noise,
+        sampling_prob=steps.sampling_probability,
+        value_discretization_interval=privacy_profile.INTERVAL,
+        neighboring_relation=NeighboringRelation.REPLACE_ONE,
+    )
     return step if once else step.self_compose(steps.steps)

@@ -35,7 +35,11 @@ from typing import Literal
 import numpy as np
 
 from p2p_labeldp.accounting.dp_sgd import gaussian
-from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian, check_supported_delta, least_noise
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import (
+    SubsampledGaussian,
+    check_supported_delta,
+    least_noise,
+)
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ranges import check_count, check_target
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, check_number

@@ -68,7 +68,10 @@ class Separated:
                 f"{calibration!r} given; it must be exact for the norm l-infinity", field="calibration"
             )
         scalar = ScalarDP if magnitude == "absolute" else ScalarRelDP
-        return cls(direction=direction, magnitude=scalar.calibrated(epsilon=epsilon_magnitude, max_radius=max_radius))
+        return cls(
+            direction=direction,
+            magnitude=scalar.calibrated(epsilon=epsilon_magnitude, max_radius=max_radius),
+        )
 
     @property
     def dimension(self) -> int:

@@ -2,13 +2,10 @@
 
 import math
 
-import numpy as np
 import pytest
-from dp_accounting import NeighboringRelation
-from dp_accounting.pld.privacy_loss_distribution import from_gaussian_mechanism
 
 from p2p_labeldp.accounting.dp_sgd import gaussian, subsampled_gaussian
-from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian, least_noise, noise_for, step_losses
+from p2p_labeldp.accounting.dp_sgd.subsampled_gaussian import SubsampledGaussian, least_noise, noise_for
 from p2p_labeldp.errors import ConfigurationError
 
 TRAINING = SubsampledGaussian(noise_multiplier=1.0, sampling_probability=0.01, steps=1000)
@@ -32,27 +29,6 @@ def test_without_sampling_it_is_the_gaussian_mechanism(relation, distance):
     found = whole.pld_epsilon(1e-5, relation=relation)
     assert exact <= found + 1e-9
     assert found == pytest.approx(exact, rel=2e-3)
-
-
-@pytest.mark.parametrize(
-    ("relation", "theirs"),
-    [("replace", NeighboringRelation.REPLACE_ONE), ("add_or_remove", NeighboringRelation.ADD_OR_REMOVE_ONE)],
-)
-@pytest.mark.parametrize(
-    "rate", [1e-120, 0.01, -math.expm1(-0.5), 0.999, 1.0]
-)  # at the third, ln(1 - q) is on the grid
-@pytest.mark.parametrize("noise", [0.25, 1.0, 30.0])
-def test_the_losses_of_one_step_are_those_of_dp_accounting(noise, rate, relation, theirs):
-    expected = from_gaussian_mechanism(
-        noise, sampling_prob=rate, value_discretization_interval=0.05, neighboring_relation=theirs
-    )
-    epsilons = np.linspace(-3, 40, 431)
-    np.testing.assert_allclose(
-        step_losses(noise, rate, 0.05, relation).get_delta_for_epsilon(epsilons),
-        expected.get_delta_for_epsilon(epsilons),
-        rtol=1e-9,
-        atol=1e-20,
-    )
 
 
 def test_planned_noise_meets_the_target():
