@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 import pytest
+from altering import damaged
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -163,25 +164,6 @@ def swapped(case):
     return [msgspec.msgpack.encode(value) for value in variants(msgspec.msgpack.decode(case.valid))]
 
 
-def damaged(data, rng):
-    """Returns the bytes with one to three faults."""
-    hurt = bytearray(data)
-    for _ in range(rng.randint(1, 3)):
-        at = rng.randrange(len(hurt) or 1)
-        match rng.choice(["flip", "truncate", "extend", "insert", "repeat"]):
-            case "flip" if hurt:
-                hurt[at] ^= 1 << rng.randrange(8)
-            case "truncate":
-                del hurt[at:]
-            case "extend":
-                hurt += rng.randbytes(rng.randint(1, 40))
-            case "insert":
-                hurt[at:at] = rng.randbytes(rng.randint(1, 5))
-            case "repeat":
-                hurt[at:at] = hurt[at : at + rng.choice([20, 200])]
-    return bytes(hurt)
-
-
 HEADS = [b"\xdd", b"\xdf", b"\xc6", b"\xdb", b"\xc9"]  # array, map, bytes, text, extension of four bytes' length
 BOMBS = [head + b"\xff\xff\xff\xff" + b"\x01" * 10 for head in HEADS]
 BOMBS += [b"\x93" + bomb for bomb in BOMBS]
@@ -218,7 +200,7 @@ def test_damaged_bytes_are_a_value_or_a_refusal(name):
     case, rng = DECODERS[name], random.Random(name)
     others = swapped(case)
     drop(case, others)
-    drop(case, (damaged(data, rng) for data in [case.valid] * 100 + rng.choices(others, k=50)))
+    drop(case, (damaged(data, rng) for data in [case.valid] * 130 + rng.choices(others, k=70)))
 
 
 @pytest.mark.parametrize("name", DECODERS)

@@ -102,7 +102,7 @@ CUTS = st.lists(st.integers(0, 900), max_size=6)
 
 
 @settings(max_examples=100, deadline=None)
-@given(st.binary(max_size=300) | damaged(ASKED, lines=LINES), CUTS)
+@given(st.binary(max_size=300) | st.builds(damaged, st.just(ASKED), st.randoms(), lines=st.just(LINES)), CUTS)
 @example(ASKED, [ASKED.index(b"\r\n\r\n") + 2])
 @example(ASKED + b"more", [len(ASKED)])
 def test_any_bytes_get_signed_responses_or_none(data, cuts):
