@@ -3,6 +3,7 @@
 ``test_stand_ins.py`` runs this file under the stand-ins. On a real Mac or Windows, give it to pytest by its name.
 """
 
+import gc
 import http.client
 import importlib
 import json
@@ -40,6 +41,7 @@ only_windows = pytest.mark.skipif(SYSTEM != "win32", reason="about Windows")
 only_mac = pytest.mark.skipif(SYSTEM != "darwin", reason="about macOS")
 only_stand_in = pytest.mark.skipif("STAND_IN" not in os.environ, reason="needs Linux below")
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")  # the tour's own, in ``start``
+gc.set_threshold(50_000)  # as in ``conftest.py``, which the stand-ins run without
 
 
 @pytest.fixture(autouse=True)
@@ -138,7 +140,7 @@ def test_rounds_in_one_process_and_their_files(run):
     run("view saved --as learner")
     run("faults --seed 7 --faults any")
     run("simulate --seed 1")
-    run("federate --engine population --set updates.rounds=2")
+    run("federate --engine population --set updates.rounds=2 --set updates.central_epsilon=0.2")
     assert not list(Path("saved").glob(".*"))
 
 
@@ -146,9 +148,9 @@ def test_measuring(run, monkeypatch):
     monkeypatch.setattr("p2p_labeldp.reports.plots.FORMATS", ("svg",))
     run("account resampling --cluster-size 16 --flip 0.1")
     run("plan --cluster-size 16 --epsilon 1")
-    run("audit --cluster-size 8 --flip 0.1 --trials 200")
+    run("audit --cluster-size 8 --flip 0.1 --trials 200 --steps 20000")
     run(f"compare {SMALL} --trials 2 --epsilon 1")
-    run("measure breast-cancer --sizes 64 --trials 200 --out measured")
+    run("measure breast-cancer --sizes 64 --trials 200 --steps 20000 --out measured")
     assert b"\r" not in Path("measured", saved_rows.NAME).read_bytes()
 
 
