@@ -25,8 +25,8 @@ def settings(**seconds):
 
 
 # Each phase lasts until its deadline, so that the page has time to announce it.
-STUDY = [*settings(join=8, exchange=6, closing=4, report=4), "--set=network.clock=real", "--set=exchange.quorum=0"]
-DEPLOYED = settings(join=20, exchange=8, closing=8, report=3)  # the peers start one after another
+STUDY = [*settings(join=20, exchange=6, closing=4, report=4), "--set=network.clock=real", "--set=exchange.quorum=0"]
+DEPLOYED = settings(join=30, exchange=8, closing=8, report=3)  # the peers start one after another
 RECORD = """
     window.spoken = [];
     const note = () => spoken.push(document.getElementById("announce").textContent);
