@@ -133,10 +133,11 @@ def processes_of(launcher_pid):
 
 def test_learner_and_zygote_start_while_the_data_are_prepared_and_end_if_that_fails(monkeypatch):
     def prepare(*_, **__):
-        raise ConfigurationError(f"{len(processes_of(os.getpid()))} processes")
+        wait_for(lambda: len(processes_of(os.getpid())) == 2, seconds=300)  # a new process shows its command late
+        raise ConfigurationError("both run")
 
     monkeypatch.setattr(preparation, "prepare", prepare)
-    with pytest.raises(ConfigurationError, match="2 processes"):
+    with pytest.raises(ConfigurationError, match="both run"):
         experiment.run(config.from_mapping({"data": {"name": "iris"}}), engine="processes", seed=0)
     assert not processes_of(os.getpid())
 

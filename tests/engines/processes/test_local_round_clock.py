@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 from contracts.engines import on_arrays
-from engines.processes.test_launcher import processes_of
+from engines.processes.test_launcher import processes_of, wait_for
 
 from p2p_labeldp import events
 from p2p_labeldp.engines.processes import batches, launcher, local_round_clock, process_table, supervisor
@@ -187,6 +187,23 @@ def test_a_round_needs_no_memfd_and_runs_no_file_of_the_working_directory(local,
     monkeypatch.setattr(sys, "path", ["", *sys.path])
     monkeypatch.delattr(os, "memfd_create", raising=False)
     assert outcomes(launcher.play(local)) == {Outcome.REPORTED: PEERS}
+
+
+def test_processes_that_start_early_leave_the_launcher_a_core_only_until_the_round(local):
+    cores, in_the_round = len(os.sched_getaffinity(0)), []
+
+    def cores_of_each():
+        return [len(os.sched_getaffinity(pid)) for pid in processes_of(os.getpid())]
+
+    def look(event):
+        if isinstance(event, Joined) and not in_the_round:
+            in_the_round.extend(cores_of_each())
+
+    with supervisor.started_early(launcher.LEARNER, launcher.ZYGOTE):
+        wait_for(lambda: len(cores_of_each()) == 2, seconds=300)
+        assert cores_of_each() == [max(cores - 1, 1)] * 2
+        assert outcomes(launcher.play(local, on_fact=look)) == {Outcome.REPORTED: PEERS}
+    assert in_the_round == [cores] * (PEERS + 2)
 
 
 def test_children_import_the_launchers_package_even_if_another_is_installed(tmp_path):
