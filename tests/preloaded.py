@@ -13,7 +13,8 @@ import os
 import socket
 import sys
 
-LIBRARIES = ("aiohttp.web", "dp_accounting", "joblib", "matplotlib.figure", "networkx", "p2p_labeldp.api.audits",
+LIBRARIES = ("aiohttp.web", "dp_accounting", "fontTools.subset", "joblib", "matplotlib.backends.backend_pdf",
+             "matplotlib.backends.backend_svg", "matplotlib.figure", "networkx", "p2p_labeldp.api.audits",
              "p2p_labeldp.engines.virtual", "p2p_labeldp.experiment", "p2p_labeldp.reports.terminal.result_table",
              "pandas", "scipy.stats", "sklearn.cluster", "sklearn.datasets", "sklearn.linear_model",
              "sklearn.model_selection")  # fmt: skip
