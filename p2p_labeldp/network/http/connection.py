@@ -42,7 +42,7 @@ class Listener:
         self._empty = asyncio.Event()  # set when the last connection ends
 
     async def _answer(self, request: web.BaseRequest) -> web.Response:
-        raise NotImplementedError
+        raise NotImplementedError  # abstract; each kind of server answers in its own way
 
     def refuse_invalid(self) -> web.Response:
         """Returns the response to bytes that are not HTTP."""
