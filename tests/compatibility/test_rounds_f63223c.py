@@ -1,0 +1,84 @@
+"""Runs, a manifest and interrupted rounds of version 0.2.0 can be used.
+
+``stored-f63223c/`` was written by that version, commit f63223c. Its deployed rounds are those of
+``protocol.deployed_rounds``, whose keys protect no data. Never regenerate it.
+
+    run/, masked-run/               local runs of 24 peers, with resampling and with masked counts
+    round.manifest                  a deployed round of resampling at epsilon 1
+    signed/, flipped.state          that round's result with its signed guarantee, and the state of peer 0 after it
+    interrupted-join/               all states in that round when the three peers had joined
+    interrupted-exchange/           ... when all had flipped their labels, and two held a sealed label
+    interrupted-reports/            ... when the learner had stored the first report, but not yet sent its receipt
+    interrupted-sum/                all states in a masked sum, when two of three peers had spent their label
+"""
+
+import json
+import shutil
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from protocol.deployed_rounds import LEARNER, SUM, Round
+
+from p2p_labeldp.cli import main
+from p2p_labeldp.events import Ended
+from p2p_labeldp.network import store
+from p2p_labeldp.protocol.round_outcome import collected
+
+
+@pytest.fixture(autouse=True)
+def _stored(tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(Path(__file__).with_name("stored-f63223c"), tmp_path / "stored"))
+
+
+def said(capsys, line):
+    assert main([*line.split(), "--json"]) == 0
+    return json.loads(capsys.readouterr().out)
+
+
+def statuses(capsys, line):
+    verdict = said(capsys, line)
+    assert verdict["holds"]
+    return {check["check"]: check["status"] for check in verdict["checks"]}
+
+
+def continued(name, *, since):
+    """Continues an interrupted round at the time ``since``, and returns it when all three peers have reported."""
+    with closing(store.Store(Path(name, "learner.state"), peer_id=LEARNER.peer_id.hex())) as learner:
+        log = learner.facts()
+    played = Round(envelope=log[0].manifest, log=log)
+    played.play(*(Path(name, f"{number}.state") for number in range(3)), since=since)
+    assert [one.outcome for one in played.network.facts if isinstance(one, Ended)] == ["reported"] * 3
+    return played
+
+
+@pytest.mark.parametrize("run", ["run", "masked-run", "signed"])
+def test_a_run_verifies_and_gets_a_report_page(capsys, run):
+    assert statuses(capsys, f"verify {run}")["epsilons"] == "ok"
+    said(capsys, f"report {run} --out page.html")
+
+
+def test_a_signed_guarantee_fits_the_receipt_of_a_peer(capsys):
+    found = statuses(capsys, "verify signed --receipt flipped.state")
+    assert (found["signature"], found["model"], found["own receipt"]) == ("ok", "ok", "ok")
+
+
+def test_a_manifest_is_shown(capsys):
+    shown = said(capsys, "manifest show round.manifest")
+    assert (shown["classes"], shown["target_epsilon"]) == (["no", "yes"], 1.0)
+
+
+@pytest.mark.parametrize("state", ["flipped.state", "interrupted-exchange/0.state"])
+@pytest.mark.parametrize("terms", [{"target_epsilon": 2.0}, SUM])
+def test_a_released_label_stays_spent(state, terms):
+    assert Round(**terms).play(Path(state)) == "label_spent"
+
+
+@pytest.mark.parametrize(("phase", "since"), [("join", 1.0), ("exchange", 21.0), ("reports", 31.5)])
+def test_an_interrupted_round_finishes_with_all_reports(phase, since):
+    continued(f"interrupted-{phase}", since=since)
+
+
+def test_an_interrupted_sum_finishes():
+    [counted] = collected(continued("interrupted-sum", since=18.0).learner).counted
+    assert counted.members == 3
