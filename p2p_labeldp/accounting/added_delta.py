@@ -28,4 +28,6 @@ def added_delta(
     """
     numbers = size * ((size if draws is None else draws) + num_classes - 1)
     bias = numbers * INDEX_BIAS * (1 + math.exp(min(epsilon, MAX_EXPONENT)))
+    if case is Case.POOL:  # a peer that is cut off does not report, whatever it selected
+        return bias
     return bias + cut_off_delta(size, holding_minimum, flip_probability, epsilon, num_classes, case=case)

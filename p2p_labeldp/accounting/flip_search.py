@@ -31,20 +31,28 @@ BISECT = 12  # secant steps for one pool, after which the search bisects
 
 
 def least_flips(
-    size: Ints, holding: Ints, *, delta: Floats, epsilon: float, most: Floats, late_members: bool = True
+    size: Ints,
+    holding: Ints,
+    *,
+    delta: Floats,
+    epsilon: float,
+    most: Floats,
+    late_members: bool = True,
+    pool: bool = False,
 ) -> Floats:
     """Returns, for each roster, the smallest flip probability that meets (``epsilon``, ``delta``) against the learner.
 
     ``size`` ascends. ``most`` limits the search: its flip probabilities are known to meet the target.
     """
-    search = _Search(size, holding, delta, epsilon, most, Case.MISSING if late_members else Case.EARLIER)
+    case = Case.POOL if pool else Case.MISSING if late_members else Case.EARLIER
+    search = _Search(size, holding, delta, epsilon, most, case)
     indices = np.arange(len(size))
     anchors = np.unique(np.linspace(0, len(indices) - 1, FAR).astype(np.int64))
     search.solve(anchors, wide=True)
     if len(indices) > len(anchors):
         search.interpolate(anchors)
         search.solve(np.setdiff1d(indices, anchors), wide=False)
-    if not late_members:
+    if case is not Case.MISSING:
         return numbers(search.holds)
     late = _Search(size, holding, delta, epsilon, most, Case.LATE)
     late.raise_from(search.holds)
@@ -56,14 +64,14 @@ class _Search:
 
     def __init__(self, size: Ints, holding: Ints, delta: Floats, epsilon: float, most: Floats, case: Case) -> None:
         self._size, self._holding, self._delta, self._epsilon = size, holding, delta, epsilon
-        self._case, self._late = case, case is Case.LATE
-        self._lowest = roster_blocks.lowest_pools(size, holding, delta)
+        self._case, self._late, self._agreed = case, case is Case.LATE, case is Case.POOL
+        self._lowest = holding if self._agreed else roster_blocks.lowest_pools(size, holding, delta)
         self.holds = steps(most)
         self._most = self.holds.copy()
         self.fails = np.full_like(self.holds, step_of(1e-12) - 1)
         self._guess = np.log(np.minimum(0.3, 0.3 / np.sqrt(size) / max(epsilon, 0.1)))
         self._slope = np.full(len(size), FIRST_SLOPE)
-        self._pool = size.copy()
+        self._pool = (holding if self._agreed else size).copy()
         self._unlike = np.ones_like(size)  # see ``roster_blocks.deltas_of_pools``
 
     def interpolate(self, solved: Ints) -> None:
@@ -107,7 +115,7 @@ class _Search:
 
     def _rosters(self, chosen: Ints, flip: Floats, room: Floats) -> Rosters:
         size, holding = self._size[chosen], self._holding[chosen]
-        return Rosters(size=size, holding=holding, flip=flip, room=room, epsilon=self._epsilon, late=self._late)
+        return Rosters(size, holding, flip, room, self._epsilon, late=self._late, agreed=self._agreed)
 
     def _added(self, chosen: Ints, flip: Floats) -> Floats:
         rosters = zip(self._size[chosen].tolist(), self._holding[chosen].tolist(), flip.tolist(), strict=True)
@@ -150,6 +158,8 @@ class _Search:
         lowest, size = self._lowest[chosen, None], self._size[chosen, None]
         if self._late:
             pools = self._holding[chosen, None]
+        elif self._agreed:
+            pools = np.clip(self._pool[chosen, None], lowest, size)
         elif wide:
             pools = lowest + ((size - lowest) * WIDE).astype(np.int64)
         else:

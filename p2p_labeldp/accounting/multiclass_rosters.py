@@ -11,8 +11,10 @@ q/(1-f+q). The guarantee is the largest over p of sum_{r>=h} P(r) delta_{r,p}(ep
 so the maximum is one too. The three-category distribution of ``multiclass`` is not used: only enumeration for K = 3
 shows that it is the worst case. With late members, the only pool is p = h, and the sum is over all r.
 
+An agreed pool has p = h..s members, and only they report. So N ~ Bin(p, (n+1)/s), without a minimum.
+
 With t colluders, as in ``planning``: one of them asked the victim, which costs the local delta, or at most 2t members
-are known, and n ~ Bin(p-2t-1, 2q) of the others.
+are known, and n ~ Bin(p-2t-1, 2q) of the others. ``roster_cases.without_colluders`` has the numbers for an agreed pool.
 
 D depends on s, f and K only through the probability that the victim's bit is wrong, so the distributions given this bit
 are cached. Four facts make D cheap to bound:
@@ -47,7 +49,7 @@ from p2p_labeldp.accounting.distributions.binomial import LOG_ZERO, Floats, half
 from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING, coefficients
 from p2p_labeldp.accounting.distributions.roster_blocks import Ints
 from p2p_labeldp.accounting.multiclass import Classes
-from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.accounting.roster_cases import Case, without_colluders
 
 TAIL = 1e-20
 SUMS = 1e-14
@@ -140,6 +142,7 @@ class ClassRoster:
         self.size, self.holding, self.colluders, self.num_classes = size, holding, colluders, num_classes
         self.case = case
         self.hit = 1 - (1 - 1 / size) ** colluders
+        self.members, self.least, self.known = without_colluders(size, holding, colluders, case)
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
         """Returns whether the bound at ``epsilon`` is at most ``delta``. Stops as soon as this is decided."""
@@ -177,7 +180,8 @@ class ClassRoster:
 
         Stops early, with a looser bound, once it is certain that no bound exceeds ``enough``.
         """
-        first, last = (self.holding, self.holding) if self.case is Case.LATE else (1, self.size)
+        first = self.least if self.case in (Case.LATE, Case.POOL) else 1
+        last = self.least if self.case is Case.LATE else self.members
         blocks = [(-bounds.bound(first, last), first, last)]
         while True:
             bound, first, last = heapq.heappop(blocks)
@@ -214,13 +218,16 @@ class _PoolBounds:
         No peer reports if too few requests are answered. So the bound is at most the delta of the flip alone, times the
         probability that enough requests are answered.
         """
-        reports = list(self._reports(last))
+        if self._roster.case is Case.POOL:  # each member of the pool selects among all members
+            reports, selectable = [(last, 1.0)], self._roster.members
+        else:
+            reports, selectable = list(self._reports(last)), first
         enough_answers = math.fsum(weight for _, weight in reports) + TAIL
         if enough_answers * self.local <= 2 * TAIL:
             return enough_answers * self.local
-        least, most = (max(1, pool - 2 * self._roster.colluders) - 1 for pool in (first, last))
+        least, most = (max(1, pool - self._roster.known) - 1 for pool in (first, last))
         low, high, weights = self._fair_bit_cells(least, most)
-        by_cell = self._means(low, np.minimum(1.0, (high + 1) / first), reports)
+        by_cell = self._means(low, np.minimum(1.0, (high + 1) / selectable), reports)
         if first < last:
             by_cell = np.maximum.accumulate(by_cell[::-1])[::-1]
         delta = self._mass * float(by_cell @ weights) * (1 + ROUNDING) + 6 * TAIL + SUMS * self.local

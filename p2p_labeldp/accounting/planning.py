@@ -56,8 +56,8 @@ from p2p_labeldp.mechanisms.randomized_response import check_classes, largest_fl
 MARGIN = 1e-9  # share of delta left unused, so that a peer whose libm differs in the last digit accepts the plan
 KEPT_PLANS = 10_000  # size of the cache in each process; a plan takes a few hundred bytes
 
-_Key = tuple[int, int, float, int, bool]
-"""Size, holding minimum, target epsilon, number of classes and ``late_members``: all that a plan depends on."""
+_Key = tuple[int, int, float, int, bool, bool]
+"""Size, holding minimum, target epsilon, number of classes, ``late_members`` and ``pool``: all that decides a plan."""
 _plans: dict[_Key, float] = {}
 
 
@@ -72,6 +72,8 @@ class RosterPlan:
         flip_probability: Smallest flip probability that meets the target epsilon, rounded up to five significant
             digits.
         num_classes: Number of classes, K.
+        pool: Whether the members agree on one pool, which then needs ``holding_minimum`` members. False is the rule of
+            version 0.2.0.
     """
 
     size: int
@@ -79,6 +81,7 @@ class RosterPlan:
     holding_minimum: int
     flip_probability: float
     num_classes: int = 2
+    pool: bool = False
 
 
 def roster_delta(size: int) -> float:
@@ -106,13 +109,13 @@ def holding_minimum(size: int, tolerated_loss: float) -> int:
 
 @lru_cache(maxsize=1024, typed=True)
 def _by_case(
-    size: int, holding: int, colluders: int, num_classes: int, late_members: bool
+    size: int, holding: int, colluders: int, num_classes: int, late_members: bool, pool: bool = False
 ) -> tuple[TwoClassRoster | ClassRoster, ...]:
     """Returns the calculator of each case of a roster."""
     check_count(size, "cluster_size")
     check_integer(holding, "holding_minimum", least=1, most=size)
     check_integer(colluders, "colluders", least=0, most=size - 1)
-    needed = cases(size, holding, late_members=late_members)
+    needed = cases(size, holding, late_members=late_members, pool=pool)
     if check_classes(num_classes) == 2:
         return tuple(TwoClassRoster(size, holding, colluders, case) for case in needed)
     return tuple(ClassRoster(size, holding, colluders, num_classes, case) for case in needed)
@@ -127,6 +130,7 @@ def roster_profile(
     *,
     num_classes: int = 2,
     late_members: bool = True,
+    pool: bool = False,
 ) -> float:
     """Returns a roster's delta at ``epsilon`` against the learner and ``colluders`` members.
 
@@ -135,7 +139,9 @@ def roster_profile(
     members and 13 s for 1000; ``roster_fits`` is faster. ``roster_epsilon`` explains the arguments.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    return max(case.delta(f, point) for case in _by_case(size, holding_minimum, colluders, num_classes, late_members))
+    return max(
+        case.delta(f, point) for case in _by_case(size, holding_minimum, colluders, num_classes, late_members, pool)
+    )
 
 
 def roster_fits(
@@ -148,13 +154,14 @@ def roster_fits(
     *,
     num_classes: int = 2,
     late_members: bool = True,
+    pool: bool = False,
 ) -> bool:
     """Returns whether a roster meets (``epsilon``, ``delta``) against the learner and ``colluders`` members.
 
     Takes about 10 ms for two classes, and .1 s above 20,000 members. ``roster_epsilon`` explains the arguments.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    by_case = _by_case(size, holding_minimum, colluders, num_classes, late_members)
+    by_case = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool)
     return all(case.fits(f, point, check_delta(delta)) for case in by_case)
 
 
@@ -168,7 +175,7 @@ def rosters_fit(
 ) -> list[bool]:
     """Returns whether each roster meets ``epsilon`` at its delta. All need the same number of classes.
 
-    Two-class rosters are checked in one fast batch.
+    Each plan names its own rule, in ``RosterPlan.pool``. Two-class rosters are checked in one fast batch.
     """
     rosters = [(plan.size, plan.holding_minimum, plan.flip_probability) for plan in plans]
     pending = [  # the search has already checked its own results
@@ -176,15 +183,22 @@ def rosters_fit(
     ]
     fits = np.ones(len(plans), dtype=bool)
     if plans and plans[0].num_classes == 2:
+        needed = {i: cases(*rosters[i][:2], late_members=late_members, pool=plans[i].pool) for i in pending}
         for case in Case:
-            chosen = [i for i in pending if fits[i] and case in cases(*rosters[i][:2], late_members=late_members)]
+            chosen = [i for i in pending if fits[i] and case in needed[i]]
             batch = [TwoClassRoster(*rosters[i][:2], colluders, case) for i in chosen]
             flips = [plans[i].flip_probability for i in chosen]
             fits[chosen] = fit_together(batch, flips, epsilon, [deltas[i] for i in chosen])
     else:
         for i in pending:
             fits[i] = roster_fits(
-                *rosters[i], epsilon, deltas[i], colluders, num_classes=plans[i].num_classes, late_members=late_members
+                *rosters[i],
+                epsilon,
+                deltas[i],
+                colluders,
+                num_classes=plans[i].num_classes,
+                late_members=late_members,
+                pool=plans[i].pool,
             )
     return [bool(holds) for holds in fits]
 
@@ -198,6 +212,7 @@ def roster_epsilon(
     *,
     num_classes: int = 2,
     late_members: bool = True,
+    pool: bool = False,
 ) -> float:
     """Returns the smallest eps at which the roster's delta is at most ``delta``, rounded up by a relative 1e-6.
 
@@ -210,14 +225,15 @@ def roster_epsilon(
         delta: Delta of the guarantee, at least 0 and below 1.
         colluders: Number of members that work with the learner and follow the protocol.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
-        late_members: False gives the value of version 0.1.0, which can be too small.
+        late_members: False gives the value of version 0.1.0, which can be too small. It does not apply to ``pool``.
+        pool: Whether the members agree on one pool, as in the rounds of this version. False is the rule of 0.2.0.
 
     Raises:
         ConfigurationError: An argument is out of range.
     """
     f, target = check_flip(flip_probability, num_classes), check_delta(delta)
     epsilon = 0.0
-    for case in _by_case(size, holding_minimum, colluders, num_classes, late_members):
+    for case in _by_case(size, holding_minimum, colluders, num_classes, late_members, pool):
         if epsilon < math.inf and not case.fits(f, epsilon, target):
             epsilon = max(epsilon, _least_epsilon(case, f, target, num_classes))
     return epsilon
@@ -235,7 +251,13 @@ def _least_epsilon(roster: TwoClassRoster | ClassRoster, f: float, target: float
 
 
 def plan_roster(
-    size: int, target_epsilon: float, tolerated_loss: float, *, num_classes: int = 2, late_members: bool = True
+    size: int,
+    target_epsilon: float,
+    tolerated_loss: float,
+    *,
+    num_classes: int = 2,
+    late_members: bool = True,
+    pool: bool = False,
 ) -> RosterPlan:
     """Returns the plan of one roster: the smallest flip probability that meets (target_epsilon, 1/s^2).
 
@@ -244,13 +266,16 @@ def plan_roster(
         target_epsilon: Largest allowed epsilon against the learner alone, above 0.
         tolerated_loss: Share of the members that may fail to answer, at least 0 and below 1.
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
-        late_members: False gives the value of version 0.1.0, which can be too small.
+        late_members: False gives the value of version 0.1.0, which can be too small. It does not apply to ``pool``.
+        pool: Whether the members agree on one pool, as in the rounds of this version. False is the rule of 0.2.0.
 
     Raises:
         ConfigurationError: The target is not positive and finite, or ``tolerated_loss`` is outside [0, 1).
         ClusterTooSmall: A cluster has only one member.
     """
-    return plan_rosters([size], target_epsilon, tolerated_loss, num_classes=num_classes, late_members=late_members)[0]
+    return plan_rosters(
+        [size], target_epsilon, tolerated_loss, num_classes=num_classes, late_members=late_members, pool=pool
+    )[0]
 
 
 def plan_rosters(
@@ -260,22 +285,23 @@ def plan_rosters(
     *,
     num_classes: int = 2,
     late_members: bool = True,
+    pool: bool = False,
 ) -> list[RosterPlan]:
     """Returns the plan of ``plan_roster`` for each size. Sizes can be in any order, and can repeat.
 
     Planning many sizes together is much faster: 166 sizes of 21 to 711 members take about 1.5 s. Plans are cached.
     """
     target, classes = check_target(target_epsilon), check_classes(num_classes)
-    keys = {size: (size, holding_minimum(size, tolerated_loss), target, classes, late_members) for size in sizes}
+    keys = {size: (size, holding_minimum(size, tolerated_loss), target, classes, late_members, pool) for size in sizes}
     deltas = {size: roster_delta(size) for size in keys}
     flips = {key: flip for key in keys.values() if (flip := _plans.get(key)) is not None}
     missing = sorted(key for key in keys.values() if key not in flips)
     if batch := [key for key in missing if classes == 2 and key[0] <= LARGEST_BLOCKS]:
-        flips.update(zip(batch, _flips_of_two_classes(batch, target, late_members), strict=True))
+        flips.update(zip(batch, _flips_of_two_classes(batch, target, late_members, pool), strict=True))
     for size, key in keys.items():
         if key not in flips:
             flips[key] = least_roster_flip(
-                size, key[1], target, deltas[size], num_classes=classes, late_members=late_members
+                size, key[1], target, deltas[size], num_classes=classes, late_members=late_members, pool=pool
             )
     if len(_plans) + len(missing) > KEPT_PLANS:
         _plans.clear()
@@ -287,6 +313,7 @@ def plan_rosters(
             holding_minimum=keys[size][1],
             flip_probability=flips[keys[size]],
             num_classes=classes,
+            pool=pool,
         )
         for size in sizes
     ]
@@ -294,22 +321,24 @@ def plan_rosters(
 
 def remember(plan: RosterPlan, target_epsilon: float) -> None:
     """Makes ``plan_rosters`` return this plan, which another process has computed for ``target_epsilon``."""
-    _plans[plan.size, plan.holding_minimum, target_epsilon, plan.num_classes, True] = plan.flip_probability
+    _plans[plan.size, plan.holding_minimum, target_epsilon, plan.num_classes, True, plan.pool] = plan.flip_probability
 
 
 def _is_planned(plan: RosterPlan, epsilon: float, delta: float, late_members: bool) -> bool:
     """Returns whether ``plan_rosters`` has found this plan for (``epsilon``, ``delta``)."""
-    flip = _plans.get((plan.size, plan.holding_minimum, epsilon, plan.num_classes, late_members))
+    flip = _plans.get((plan.size, plan.holding_minimum, epsilon, plan.num_classes, late_members, plan.pool))
     return flip == plan.flip_probability and delta == roster_delta(plan.size)
 
 
-def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float, late_members: bool) -> list[float]:
+def _flips_of_two_classes(keys: Sequence[_Key], epsilon: float, late_members: bool, pool: bool) -> list[float]:
     size, holding = np.array([key[:2] for key in keys], dtype=np.int64).T
     delta = (1 - MARGIN) / size.astype(np.float64) ** 2
     # At this flip the local epsilon is enough, so it never needs to be larger.
     local = (1 - delta) / (1 + math.exp(min(epsilon, 700.0)))
     most = np.array([next_flip(f) for f in local.tolist()])
-    flips = flip_search.least_flips(size, holding, delta=delta, epsilon=epsilon, most=most, late_members=late_members)
+    flips = flip_search.least_flips(
+        size, holding, delta=delta, epsilon=epsilon, most=most, late_members=late_members, pool=pool
+    )
     return [float(flip) for flip in flips]
 
 
@@ -322,12 +351,13 @@ def least_roster_flip(
     *,
     num_classes: int = 2,
     late_members: bool = True,
+    pool: bool = False,
 ) -> float:
     """Returns the smallest flip probability, to five significant digits, at which a roster meets (epsilon, delta).
 
     Both must be above 0. The share ``MARGIN`` of delta is left unused, to allow for rounding errors.
     """
-    first, *others = _by_case(size, holding_minimum, colluders, num_classes, late_members)
+    first, *others = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool)
     allowed = delta * (1 - MARGIN)
 
     def least(case: TwoClassRoster | ClassRoster) -> float:

@@ -70,8 +70,8 @@ def least_epsilon(roster: ClassRoster, flip_probability: float, delta: float) ->
 
 def _usual_pool(roster: ClassRoster) -> int:
     """Guesses the number of answering members with the largest delta: slightly above the roster's minimum."""
-    if roster.case is Case.LATE:
-        return roster.holding  # its only pool
+    if roster.case in (Case.LATE, Case.POOL):
+        return roster.least
     return roster.holding + (roster.size - roster.holding) // 4
 
 

@@ -12,6 +12,9 @@ calculation of one cluster bounds all pools (``TwoClassRoster.bound``), and a pl
 necessary.
 """
 
+from __future__ import annotations
+
+import heapq
 import math
 from collections.abc import Iterable, Sequence
 
@@ -24,11 +27,12 @@ from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import local_delta, loss_at_epsilon
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING, deltas_by_count
-from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.accounting.roster_cases import Case, without_colluders
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
 TAIL = 1e-24  # mass that is truncated from each distribution and added to delta
 CLOSED = 1 + 1e-10  # bounds whose ratio is below this count as equal
+_HALVED = 1.5  # a range of pools is halved once the ratio of its bounds is below this
 PRECISE = 0.2  # share of the allowed delta up to which rounding in ``roster_blocks`` is accepted
 EXACT_SIZE = 1000  # members; in larger rosters, exact sums take too long
 LARGEST_BLOCKS = 20_000  # members; above it, rounding in ``roster_blocks`` takes more than a fifth of 1/s^2
@@ -43,6 +47,7 @@ class TwoClassRoster:
         self.size, self.holding, self.colluders, self.case = size, holding, colluders, case
         self.hit = 1 - (1 - 1 / size) ** colluders
         """Probability that a colluder requests the victim's flipped label."""
+        self.members, self.least, self.known = without_colluders(size, holding, colluders, case)
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
         """Returns whether delta at ``epsilon`` is at most ``delta``."""
@@ -85,11 +90,12 @@ class TwoClassRoster:
         x = s^2/2^64. To cover it, delta is evaluated at epsilon - 2x and multiplied by 1 + x.
         """
         local = local_delta(flip_probability, epsilon)
-        roster = np.array([self.size]), np.array([self.holding]), np.array([rare])
-        lowest, _ = roster_blocks.pool_range(*roster, late=self.case is Case.LATE)
-        unknown = max(1, int(lowest[0]) - 2 * self.colluders)
-        variance = unknown * (1 - unknown / self.size)
-        reports = min(self.size, math.ceil(unknown + half_width(variance, rare)))
+        lowest = self.least
+        if self.case not in (Case.LATE, Case.POOL):
+            lowest = int(roster_blocks.lowest_pools(np.array([self.size]), np.array([lowest]), np.array([rare]))[0])
+        unknown = max(1, lowest - self.known)
+        variance = unknown * (1 - unknown / self.members)
+        reports = min(self.members, math.ceil(unknown + half_width(variance, rare)))
         cluster = Cluster(pool=unknown, reports=reports, flip_probability=flip_probability)
         bias = self.size**2 * INDEX_BIAS
         worst = loss_at_epsilon(cluster, max(0.0, epsilon - 2 * bias)).delta * (1 + bias) + 2 * rare
@@ -98,9 +104,10 @@ class TwoClassRoster:
 
     def worst_pool(self, flip_probability: float, epsilon: float) -> float:
         """Returns the largest delta over all numbers of answering members. Refines only bounds that can be largest."""
-        known = 2 * self.colluders
+        if self.case is Case.POOL:
+            return self._worst_agreed_pool(flip_probability, epsilon)
         needed, sizes = (0, [self.holding]) if self.case is Case.LATE else (self.holding, range(self.size, 0, -1))
-        pools = [_AnsweringPool(self.size, needed, pool, known, flip_probability, epsilon) for pool in sizes]
+        pools = [_answering_pool(self.size, needed, pool, self.known, flip_probability, epsilon) for pool in sizes]
         pools[0].refine()
         worst = pools[0].lower
         for pool in pools:  # first refine each pool that could be the worst once
@@ -112,6 +119,32 @@ class TwoClassRoster:
                     break
             worst = max(worst, pool.upper)
         return worst
+
+    def _worst_agreed_pool(self, flip_probability: float, epsilon: float) -> float:
+        """Returns the largest delta of an agreed pool, by always refining or halving the range with the largest bound.
+
+        The smallest pool of a range, with as many reporting peers as the largest, bounds all pools of the range.
+        """
+        evaluated: dict[int, dict[int, Floats]] = {}  # shared by ranges that begin with the same pool
+
+        def entry(first: int, last: int, upper: float) -> tuple[float, int, int, _PoolDelta]:
+            unknown = max(1, first - self.known)
+            weights = np.zeros(self.members + 1)
+            weights[: last + 1] = pmf(last, unknown / self.members, 0, last)
+            pool = _PoolDelta(unknown, 0, weights, flip_probability, epsilon, evaluated.setdefault(first, {}))
+            return -min(upper, pool.upper), first, last, pool
+
+        ranges = [entry(self.least, self.members, math.inf)]
+        while True:
+            bound, first, last, pool = heapq.heappop(ranges)
+            if -bound > (CLOSED if first == last else _HALVED) * pool.lower and pool.refine():
+                heapq.heappush(ranges, (max(bound, -pool.upper), first, last, pool))
+            elif first == last:
+                return -bound
+            else:
+                middle = (first + last) // 2
+                heapq.heappush(ranges, entry(first, middle, -bound))
+                heapq.heappush(ranges, entry(middle + 1, last, -bound))
 
 
 def fit_together(
@@ -136,38 +169,40 @@ def fit_together(
                 blocks.append(i)
     if blocks:
         batch = roster_blocks.Rosters(
-            size=np.array([rosters[i].size for i in blocks]),
-            holding=np.array([rosters[i].holding for i in blocks]),
+            size=np.array([rosters[i].members for i in blocks]),
+            holding=np.array([rosters[i].least for i in blocks]),
             flip=np.array([flips[i] for i in blocks]),
             room=np.array([allowed[i] for i in blocks]),
             epsilon=min(epsilon, MAX_EXPONENT),
-            known=2 * rosters[0].colluders,
+            known=rosters[0].known,
             late=rosters[0].case is Case.LATE,
+            agreed=rosters[0].case is Case.POOL,
         )
         for i, pool in zip(blocks, roster_blocks.first_failures(batch)[0].tolist(), strict=True):
             fits[i] = pool == 0
     return fits
 
 
-class _AnsweringPool:
-    """Lower and upper bound on a roster's delta if exactly ``pool`` members answer. ``refine`` tightens them."""
+class _PoolDelta:
+    """Lower and upper bound on the delta of one pool. ``refine`` tightens them.
 
-    def __init__(self, size: int, holding: int, pool: int, known: int, flip_probability: float, epsilon: float) -> None:
-        unknown = max(1, pool - known)  # the victim is one of them
-        self._pool = Pool(unknown, flip_probability, TAIL)
-        self._epsilon = epsilon
-        self._first = holding
-        self._weights: Floats = pmf(size, pool / size, holding, size)
-        if unknown < pool:
-            self._first = 0
-            thinned = np.zeros(size + 1)
-            for reports, weight in enumerate(self._weights, start=holding):
-                thinned[: reports + 1] += weight * pmf(reports, unknown / pool, 0, reports)
-            self._weights = thinned
-        self._known: dict[int, Floats] = {}  # delta for every label count
-        self._local = local_delta(flip_probability, epsilon)
+    Args:
+        unknown: Number of members whose flipped labels the learner does not know. The victim is one of them.
+        first: Smallest number of reports from these members.
+        weights: Probabilities of ``first``, ``first`` + 1, ... such reports.
+        known: The deltas calculated so far, by number of reports, each for every label count. ``refine`` adds to it.
+    """
+
+    def __init__(
+        self, unknown: int, first: int, weights: Floats, flip: float, epsilon: float, known: dict[int, Floats]
+    ) -> None:
+        self._pool = Pool(unknown, flip, TAIL)
+        self._epsilon, self._first, self._weights, self._known = epsilon, first, weights, known
+        self._local = local_delta(flip, epsilon)
         self.upper = float(self._weights.sum()) * self._local * (1 + ROUNDING)
         self.lower = 0.0
+        if known:
+            self.lower, self.upper = self._bounds()
 
     def refine(self) -> bool:
         """Tightens the bounds by computing delta for one more number of reports. Returns False if none would help."""
@@ -211,3 +246,15 @@ class _AnsweringPool:
             mass = float(self._weights[start - self._first : stop + 1 - self._first].sum())
             lower, upper = lower + mass * below, upper + mass * above
         return float(lower.max()), float(upper.max()) * (1 + ROUNDING)
+
+
+def _answering_pool(size: int, holding: int, pool: int, known: int, flip: float, epsilon: float) -> _PoolDelta:
+    """Returns the bounds for a roster without an agreed pool, if exactly ``pool`` members answer."""
+    unknown = max(1, pool - known)
+    weights = pmf(size, pool / size, holding, size)
+    if unknown == pool:
+        return _PoolDelta(unknown, holding, weights, flip, epsilon, {})
+    thinned = np.zeros(size + 1)
+    for reports, weight in enumerate(weights, start=holding):
+        thinned[: reports + 1] += weight * pmf(reports, unknown / pool, 0, reports)
+    return _PoolDelta(unknown, 0, thinned, flip, epsilon, {})

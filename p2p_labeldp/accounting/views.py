@@ -77,15 +77,19 @@ def roster_views(
 ) -> list[Guarantee]:
     """Returns the guarantees of a planned roster. They hold whichever members are missing or late.
 
+    ``plan.pool`` selects the rule that the members follow.
+
     Args:
         plan: The parameters that the learner signed.
         target_epsilon: Returned as the epsilon against the learner if the roster meets it, which saves a search.
         colluders: Numbers of colluding members. Each gets a guarantee at the default delta of ``views``.
     """
     size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
-    least_epsilon = partial(roster_epsilon, size, holding, f, num_classes=classes, late_members=late_members)
+    least_epsilon = partial(
+        roster_epsilon, size, holding, f, num_classes=classes, late_members=late_members, pool=plan.pool
+    )
     if target_epsilon is not None and roster_fits(
-        size, holding, f, target_epsilon, plan.delta, num_classes=classes, late_members=late_members
+        size, holding, f, target_epsilon, plan.delta, num_classes=classes, late_members=late_members, pool=plan.pool
     ):
         alone = target_epsilon
     else:
@@ -114,6 +118,8 @@ def _coalitions(colluders: Sequence[int], size: int) -> list[int]:
 def roster_method(plan: RosterPlan) -> str:
     """Returns the ``method`` text of a roster's guarantee against the learner alone."""
     kind = "exact: resampling" if plan.num_classes == 2 else f"certified bound: resampling, {plan.num_classes} classes"
+    if plan.pool:
+        return f"{kind}, agreed pool of {plan.holding_minimum} or more of {plan.size}"
     return f"{kind}, {plan.holding_minimum} or more of {plan.size} holding an answer"
 
 

@@ -23,8 +23,8 @@ nodes. With t colluders (``planning``), 2t members are known to the learner: ``l
 
 With late members (``planning``), the only pool has h members, and any number of reports can arrive.
 
-Truncation is accounted for: a distribution whose computed values sum to 1 - x adds at most x (1 - f - e^eps f) to
-delta.
+With an agreed pool, the pools are h..s and any number of reports can arrive, but only members of the pool report. So
+N ~ Bin(last, low/s) replaces the first two facts; see ``pool_reports``.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ import math
 from dataclasses import dataclass
 
 import numpy as np
-import numpy.typing as npt
 
+from p2p_labeldp.accounting.distributions import pool_reports
 from p2p_labeldp.accounting.distributions.binomial import Floats, log_factorials
-
-Ints = npt.NDArray[np.int64]
+from p2p_labeldp.accounting.distributions.block_divergences import Ints as Ints
+from p2p_labeldp.accounting.distributions.block_divergences import divergences, probabilities
 
 BATCH = 192  # blocks whose arrays are computed together; they stay in the processor's cache
 STEPS = np.cumsum([0, 1, 1, 1, 1, 1, 2, 2, 3, 4, 6, 9, 14])  # offsets of the nodes from the first one
@@ -60,6 +60,7 @@ class Rosters:
         epsilon: Epsilon at which delta is evaluated, at least 0.
         known: Number of members whose flipped labels the learner knows.
         late: Whether to check the case of late members instead of missing ones.
+        agreed: Whether the members agree on their pool, which then has at least ``holding`` members.
     """
 
     size: Ints
@@ -69,6 +70,7 @@ class Rosters:
     epsilon: float
     known: int = 0
     late: bool = False
+    agreed: bool = False
 
 
 def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
@@ -78,7 +80,10 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
     the minority label. The first number is 0 if the roster meets its limit in every case.
     """
     pools, unlike = np.zeros_like(rosters.size), np.zeros_like(rosters.size)
-    blocks = _first_blocks(rosters, *pool_range(rosters.size, rosters.holding, rosters.room, late=rosters.late))
+    if rosters.agreed:
+        blocks = _first_blocks(rosters, rosters.holding, rosters.size)
+    else:
+        blocks = _first_blocks(rosters, *pool_range(rosters.size, rosters.holding, rosters.room, late=rosters.late))
     while blocks.shape[1]:
         holds = _ratios(rosters, blocks) <= 1  # false if an overflow gave NaN
         roster, first, last, least, most = blocks[:, ~holds]
@@ -105,8 +110,8 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
 
     The bound covers two data sets: all members besides the victim have the same label, or ``unlike`` of them differ.
     The worse data set is taken separately for each number of reports. This is stricter than taking the worse total, and
-    peers that run earlier versions check their roster this way. They do not check late members, so there the total
-    is enough.
+    peers that run earlier versions check their roster this way. They check neither late members nor an agreed
+    pool, so there the total is enough.
     """
     deltas = np.empty(len(roster))
     for start in range(0, len(roster), BATCH // 2):
@@ -116,9 +121,10 @@ def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) ->
         counts = np.concatenate(
             (np.zeros_like(unlike[part]), np.minimum(unlike[part], (low[: len(low) // 2] - 1) // 2))
         )
-        nodes = _every_node(rosters, i, low)
+        nodes = _every_node(rosters, i, low, last)
         by_node = np.reshape(_deltas(rosters, i, low, last, counts, nodes), (4, len(i) // 2, -1))
-        worst = by_node.sum(axis=2).max(axis=0) if rosters.late else by_node.max(axis=0).sum(axis=1)
+        by_total = rosters.late or rosters.agreed
+        worst = by_node.sum(axis=2).max(axis=0) if by_total else by_node.max(axis=0).sum(axis=1)
         deltas[part] = worst + rounding(rosters.size[roster[part]])
     return deltas
 
@@ -177,7 +183,9 @@ def _ratios(rosters: Rosters, blocks: Ints, *, every: bool = False) -> Floats:
         part = order[start : start + BATCH]
         i = roster[part]
         if every or rosters.late:
-            nodes = _every_node(rosters, i, low[part])
+            nodes = _every_node(rosters, i, low[part], last[part])
+        elif rosters.agreed:
+            nodes = pool_reports.few_nodes(last[part], low[part] / rosters.size[i])
         else:
             nodes = _nodes(rosters.size[i], rosters.holding[i], low[part], last[part], rosters.epsilon)
         zeros, ones = _deltas(rosters, i, low[part], last[part], least[part], nodes)
@@ -193,22 +201,27 @@ def rounding(size: Ints) -> Floats:
 
 def _deltas(rosters: Rosters, roster: Ints, low: Ints, last: Ints, unlike: Ints, nodes: Ints) -> tuple[Floats, Floats]:
     """Returns what each number of reports in ``nodes`` adds to the bound on delta, for majority label 0 and 1."""
-    needed = np.zeros_like(roster) if rosters.late else rosters.holding[roster]
-    weights = _weights(rosters.size[roster], needed, low, last, nodes)
+    if rosters.agreed:
+        weights = pool_reports.weights(last, low / rosters.size[roster], nodes)
+    else:
+        needed = np.zeros_like(roster) if rosters.late else rosters.holding[roster]
+        weights = _weights(rosters.size[roster], needed, low, last, nodes)
     weights[nodes == 0] = 0.0  # without reports, nothing is revealed
     cut = np.maximum(CUT * rosters.room[roster], 1e-300)
     flip = rosters.flip[roster]
-    zeros, ones = _divergences(low, unlike, flip, rosters.epsilon, np.maximum(nodes, 1), cut)
+    zeros, ones = divergences(low, unlike, flip, rosters.epsilon, np.maximum(nodes, 1), cut)
     return zeros * weights, ones * weights
 
 
-def _every_node(rosters: Rosters, roster: Ints, low: Ints) -> Ints:
+def _every_node(rosters: Rosters, roster: Ints, low: Ints, last: Ints) -> Ints:
     """Returns the numbers of reports to evaluate: h - 1 to s, in at most ``MANY_NODES`` steps.
 
     If the learner knows the flipped labels of some members, the range starts lower: their answers are not counted. With
     late members it starts more than four standard deviations below ``low``, the expected number.
     """
     size, known = rosters.size[roster], rosters.known
+    if rosters.agreed:
+        return pool_reports.many_nodes(last, low / size, MANY_NODES)
     if rosters.late:
         start = np.maximum(0, low - 2 - np.ceil(4 * np.sqrt(size - low)).astype(np.int64))
     else:
@@ -236,24 +249,7 @@ def _weights(size: Ints, holding: Ints, low: Ints, last: Ints, nodes: Ints) -> F
     For an entry n, it is P(previous entry < N <= n) P(at least ``holding`` reports | N = n). N counts the requests that
     reach the ``low`` members whose flipped labels the learner does not know.
     """
-    logs = log_factorials(int(size.max()))
-    start = nodes[:, 0]
-    n = start[:, None] + np.arange(1, int((size - start).max()) + 1)
-    beyond = n > size[:, None]
-    n = np.minimum(n, size[:, None])
-    rest = size[:, None] - n
-    share = (low / size)[:, None]
-    with np.errstate(divide="ignore", invalid="ignore"):
-        missed = np.where(rest > 0, rest * np.log1p(-share), 0.0)
-    distribution = np.exp(logs[size][:, None] - logs[n] - logs[rest] + n * np.log(share) + missed)
-    distribution[beyond] = 0.0
-    above = np.zeros((len(size), distribution.shape[1] + 1))  # P(N > start + column)
-    above[:, :-1] = distribution[:, ::-1].cumsum(axis=1)[:, ::-1]
-    over = np.take_along_axis(above, nodes - start[:, None], axis=1)
-    mass = np.empty(nodes.shape)
-    mass[:, 0] = 1 - over[:, 0]
-    mass[:, 1:] = over[:, :-1] - over[:, 1:]
-    return np.maximum(mass, 0.0) * _tails(
+    return pool_reports.weights(size, low / size, nodes) * _tails(
         size[:, None] - nodes, (last - low) / np.maximum(size - low, 1), holding[:, None] - nodes
     )
 
@@ -263,7 +259,7 @@ def _tails(trials: Ints, probability: Floats, least: Ints) -> Floats:
     q = np.clip(probability, 1e-300, 1 - 1e-12)[:, None]
     possible = (least <= trials) & (probability[:, None] > 0)
     k = np.clip(least, 0, trials)
-    first = _binomial(trials, k, q)
+    first = probabilities(trials, k, q)
     counts = k + np.arange(TERMS)[:, None, None]
     ratios = np.maximum(trials - counts, 0) / (counts + 1) * (q / (1 - q))
     series = ratios[-1] < 1
@@ -272,117 +268,3 @@ def _tails(trials: Ints, probability: Floats, least: Ints) -> Floats:
         total = 1 + ratio * total
     tail = np.where(series, np.minimum(first * total, 1.0), 1.0)
     return np.where(least <= 0, 1.0, np.where(possible, tail, 0.0))
-
-
-def _half_widths(variance: Floats, cut: Floats) -> Ints:
-    """Returns the distances from the mean, rounded up, beyond which Bernstein's bound on a tail is at most ``cut``."""
-    log = -np.log(cut)
-    widths: Ints = np.ceil(log / 3 + np.sqrt(log * log / 9 + 2 * variance * log)).astype(np.int64)
-    return widths
-
-
-def _ones(low: Ints, unlike: Ints, flip: Floats, cut: Floats) -> tuple[Ints, Floats]:
-    """Distribution of how many of ``low`` - 1 members have flipped label 1, if ``unlike`` have true label 1.
-
-    Returns:
-        (start, probabilities), where ``probabilities[i, j]`` is the probability of the count ``start[i] + j``.
-    """
-
-    def flipped(members: Ints) -> tuple[Ints, Floats]:
-        width = _half_widths(members * flip * (1 - flip), cut)
-        first = np.maximum(0, np.floor(members * flip).astype(np.int64) - width)
-        last = np.minimum(members, np.ceil(members * flip).astype(np.int64) + width)
-        count = first[:, None] + np.arange(int((last - first).max()) + 1)
-        distribution = _binomial(members[:, None], count, flip[:, None])
-        distribution[count > last[:, None]] = 0.0  # a row must not depend on the others
-        return first, distribution
-
-    start, distribution = flipped(low - 1 - unlike)
-    if not unlike.any():
-        return start, distribution
-    lost, zeros = flipped(unlike)  # of those with label one, these are reported as zeros
-    width = zeros.shape[1]
-    summed = np.zeros((len(low), distribution.shape[1] + width - 1))
-    for column in range(width):
-        offset = width - 1 - column
-        summed[:, offset : offset + distribution.shape[1]] += zeros[:, column, None] * distribution
-    return start + unlike - lost - (width - 1), summed
-
-
-def _divergences(
-    low: Ints, unlike: Ints, flip: Floats, epsilon: float, reports: Ints, cut: Floats
-) -> tuple[Floats, Floats]:
-    """Returns delta(eps) if ``reports[i, j]`` reports are drawn from ``low[i]`` members, for all i and j.
-
-    Apart from the victim and ``unlike`` others, all members have the same label.
-
-    Returns:
-        The deltas if this common label is zero, and if it is one. Both are for the victim's label 0 against 1.
-    """
-    e = math.exp(epsilon)
-    keep, lose = (1 - flip - e * flip)[:, None], (e * (1 - flip) - flip)[:, None]
-    start, distribution = _ones(low, unlike, np.maximum(flip, 1e-300), cut)
-    # Ones among all flipped labels, the victim's included. A share of 1 has no odds: then all N reports are ones.
-    ones = start[:, None] + np.arange(distribution.shape[1] + 1)
-    usable = (ones >= 0) & (ones < low[:, None])
-    share = np.where(usable, ones, 0) / low[:, None]
-    middle = np.clip(((distribution * ones[:, :-1]).sum(axis=1) + 0.5) / low, 0.25 / low, 1 - 0.25 / low)
-    # P(T = t | share) = P(T = t | middle) (miss/middle's)^N (odds/middle's)^t: no factor overflows
-    log_miss = np.where(usable, np.log1p(-share), -np.inf) - np.log1p(-middle)[:, None]
-    with np.errstate(divide="ignore"):
-        log_odds = np.maximum(np.log(share) - np.log1p(-share), -1e290)
-    log_odds -= (np.log(middle) - np.log1p(-middle))[:, None]
-    first, last = _window_of_reports(low, distribution, ones, middle, reports, cut)
-    count = int((last - first).max()) + 1
-    powers = _powers(log_odds, first, count)
-    missed = np.exp(np.minimum(reports[:, :, None] * log_miss[:, None, :], 600.0))
-    t = first[:, None, None] + np.arange(count)
-    at_middle = _binomial(reports[:, :, None], t, middle[:, None, None]) * (t <= last[:, None, None])
-    zero = (distribution[:, None] * missed[:, :, :-1]) @ powers[:, :-1] * at_middle
-    one = (distribution[:, None] * missed[:, :, 1:]) @ powers[:, 1:] * at_middle
-    all_ones = (distribution * (ones[:, 1:] == low[:, None])).sum(axis=1)
-    one += all_ones[:, None, None] * (t == reports[:, :, None])
-    keep = np.maximum(keep, 0.0)
-    rest_of_zeros = np.maximum(keep[..., None] * zero - lose[..., None] * one, 0.0).sum(axis=-1)
-    rest_of_ones = np.maximum(keep[..., None] * one - lose[..., None] * zero, 0.0).sum(axis=-1)
-    return (
-        rest_of_zeros + keep * np.maximum(0.0, 1 - zero.sum(axis=-1)),
-        rest_of_ones + keep * np.maximum(0.0, 1 - one.sum(axis=-1)),
-    )
-
-
-def _window_of_reports(
-    low: Ints, distribution: Floats, ones: Ints, middle: Floats, reports: Ints, cut: Floats
-) -> tuple[Ints, Ints]:
-    """Returns the range of the number of reports with label 1, without tails of probability about ``cut``."""
-    least, most = reports.min(axis=1), reports.max(axis=1)
-    spread = (distribution * (ones[:, :-1] + 0.5 - (low * middle)[:, None]) ** 2).sum(axis=1) / low**2
-    width = _half_widths(most**2 * spread + most * middle * (1 - middle), cut)
-    first = np.maximum(0, np.floor(least * middle).astype(np.int64) - width)
-    last = np.minimum(most, np.ceil(most * middle).astype(np.int64) + width)
-    return first, last
-
-
-def _powers(log_odds: Floats, first: Ints, count: int) -> Floats:
-    """Returns odds^t for t = first .. first + count - 1, shape (n, shares, count).
-
-    Each power is a product of two factors, which saves calls of exp.
-    """
-    eights = np.arange(0, count, 8)
-    coarse = np.exp(np.minimum(log_odds[:, :, None] * (first[:, None] + eights)[:, None, :], 600.0))
-    fine = np.exp(np.minimum(log_odds[:, :, None] * np.arange(8), 80.0))
-    product = coarse[..., None] * fine[:, :, None, :]
-    powers: Floats = product.reshape(*log_odds.shape, -1)[:, :, :count]
-    return powers
-
-
-def _binomial(trials: Ints, count: Ints, probability: Floats) -> Floats:
-    """Returns P(Bin(trials, probability) = count), 0 for a count above ``trials``; all arguments are broadcast."""
-    logs = log_factorials(int(max(trials.max(), count.max())))
-    rest = np.maximum(trials - count, 0)
-    exponent = logs[trials] - logs[count]
-    exponent -= logs[rest]  # in place: these are the largest arrays of a check
-    exponent += count * np.log(probability)
-    exponent += rest * np.log1p(-probability)
-    distribution: Floats = np.exp(exponent, out=np.zeros_like(exponent), where=count <= trials)
-    return distribution
