@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from p2p_labeldp.reports import explanations
 from p2p_labeldp.reports.rounding import digits_up, places_up
-from p2p_labeldp.results.adversaries import ordered
+from p2p_labeldp.results.adversaries import LEARNER, Rule, ordered, rule_of
 from p2p_labeldp.results.result import Result, ViewResult
 
 _METHODS = {
@@ -45,14 +45,21 @@ def plain_method(stored: str) -> str:
 
 def protections(result: Result) -> list[Protection]:
     """Returns the guarantee of the worst cluster against each adversary."""
-    found, mechanism = [], _mechanism(result)
+    found, mechanism, followed = [], _mechanism(result), rule(result)
     for stored, shown in zip(result.views, ordered(result.views), strict=True):
         name, sees = explanations.adversary(stored.view, mechanism)
+        if stored.view == LEARNER and followed is not None:
+            name = followed.learner
         method = result.claim or plain_method(stored.method)
         if method == "exact" and shown != stored:
             method = _BOUND
         found.append(Protection(adversary=name, sees=sees, guarantee=shown, method=method))
     return found
+
+
+def rule(result: Result) -> Rule | None:
+    """Returns the rule that the guarantee of the whole round rests on; None unless peers exchanged their labels."""
+    return rule_of(None) if _mechanism(result) == "resampling" else None
 
 
 def _mechanism(result: Result) -> str:
@@ -101,7 +108,9 @@ def privacy(result: Result) -> list[str]:
     if math.isinf(learner.epsilon):
         return ["The labels have no privacy: the learner can learn them."]
     the, verb = ("Without a seed, the", "would be") if result.study else ("The", "is")
-    alone = f"{the} epsilon against the learner alone {verb} {_at_delta(learner)}."
+    followed = rule(result)
+    whom = "learner alone" if followed is None else f"{followed.learner},"
+    alone = f"{the} epsilon against the {whom} {verb} {_at_delta(learner)}."
     alone += f" Every epsilon here is {result.claim}." * bool(result.claim)
     if "curator" in views:
         return [alone, "There is no local epsilon: a trusted curator sees the true labels."]

@@ -1,9 +1,14 @@
 """The adversaries that guarantees hold against: their printed names, their order, and those of a study among sites.
 
 Saved files have the names of their views, such as ``learner+1``.
+
+In resampling, what the learner may do without breaking the guarantee depends on the *rule* by which peers decide to
+report. A roster names its rule in the field ``adversary``. ``rule_of`` returns the words for each rule, so that a peer,
+a result, a study and ``verify`` all make the same claim.
 """
 
 from collections.abc import Iterable
+from dataclasses import dataclass
 
 import msgspec
 
@@ -23,12 +28,74 @@ NAMES = {
 """Name of each adversary of resampling, by the name of its view."""
 
 
-def name_of(view: str, mechanism: str) -> str:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Rule:
+    """What may be claimed for the epsilon against the learner alone, under one rule of resampling.
+
+    Args:
+        name: Printed name of the rule.
+        learner: Name of the adversary, short enough for a row of a table.
+        holds: A sentence that says when the epsilon holds.
+        proof: A sentence that says how much of this is proved.
+    """
+
+    name: str
+    learner: str
+    holds: str
+    proof: str
+
+    def __str__(self) -> str:
+        return f"Rule: {self.name}. {self.holds} {self.proof}"
+
+
+_TRUSTED_LEARNER = "learner alone, if it follows the protocol"
+_ONLY_IF = (
+    "Epsilon holds only if the learner follows the protocol and does not watch the network, and the remaining members"
+    " reach each other. Otherwise the local epsilon holds."
+)
+RULES: dict[str | None, Rule] = {
+    None: Rule(
+        name="that of version 0.2.0 and earlier",
+        learner=_TRUSTED_LEARNER,
+        holds=_ONLY_IF,
+        proof="This is not proved for rounds in which members are missing or late.",
+    ),
+    "curious": Rule(
+        name="agreed pool, for a curious learner",
+        learner=_TRUSTED_LEARNER,
+        holds=_ONLY_IF,
+        proof="This is proved, also if members leave.",
+    ),
+    "malicious": Rule(
+        name="agreed pool, for a malicious learner",
+        learner="learner alone, even if it breaks the protocol",
+        holds="Epsilon holds against the learner even if it breaks the protocol, provided that no member helps it,"
+        " restores older state or releases its label again. Against the learner with a relay or an observer of the"
+        " network, rely on the local epsilon.",
+        proof="This is proved, assuming that the timing of calls shows nothing about labels and selections.",
+    ),
+}
+"""The rules by a roster's ``adversary``, the weakest first. None is the rule of version 0.2.0 and earlier."""
+
+
+def rule_of(*adversaries: str | None) -> Rule:
+    """Returns the rule whose claim holds for all rosters with these values of ``adversary``, which is the weakest.
+
+    One round can have several rules, because a cluster with older peers keeps the older rule.
+    """
+    return next((rule for adversary, rule in RULES.items() if adversary in adversaries), RULES[None])
+
+
+def name_of(view: str, mechanism: str, rule: Rule | None = None) -> str:
     """Returns the name of an adversary. ``mechanism`` is ``permute`` for a trusted shuffler, otherwise the kind.
+
+    With the ``rule`` of a round of resampling, the name says whether the learner must follow the protocol.
 
     One view means different adversaries in different mechanisms. ``learner+1`` allows for a malicious member of a
     masked sum. In resampling it does not, because a malicious member can request every label.
     """
+    if view == LEARNER and rule is not None:
+        return rule.learner
     helpers, masked = view.removeprefix("learner+"), kinds.is_masked(mechanism)
     if helpers == "all" and mechanism != "resampling":
         if masked:

@@ -41,8 +41,8 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     flip_probability: float | None
     """Probability that a member's label was flipped; null if the mechanism has no single such number."""
     epsilon: float
-    """Upper bound against the learner alone at ``delta``, whichever members fail to answer; infinite without privacy.
-    """
+    """Upper bound against the learner alone at ``delta``; infinite without privacy. In resampling,
+    ``results.adversaries`` says when it holds."""
     delta: float
     """1/s^2 if members exchange labels, the configured value for masked feature sums, otherwise 0."""
     local_epsilon: float

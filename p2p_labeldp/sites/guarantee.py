@@ -4,6 +4,7 @@ import math
 from collections.abc import Collection
 
 from p2p_labeldp.protocol.peer.timeouts import LEAST_EXCHANGE_SECONDS
+from p2p_labeldp.results.adversaries import rule_of
 from p2p_labeldp.sites import votes
 from p2p_labeldp.sites.endings import counted
 from p2p_labeldp.sites.invitation import Invitation
@@ -25,9 +26,10 @@ def sentences(invitation: Invitation, sizes: Collection[int] = ()) -> list[str]:
     study, alone, local = invitation.study, epsilon(invitation, sizes), invitation.local_epsilon
     local = math.ceil(100 * local) / 100 if local < math.inf else local
     lines = [
-        f"Against the learner ({study.learner.run_by}) alone: epsilon {alone:g} at delta"
+        f"Against the learner ({study.learner.run_by}) alone, if it follows the protocol: epsilon {alone:g} at delta"
         f" 1/{study.minimum_size**2}, with up to {counted(study.attempts, 'attempt')}."
         f" Flip probability {invitation.flip_probability:g}.",
+        str(rule_of(None)),
         f"Against the learner with the office or any one site, whatever its size (at most"
         f" {counted(study.max_rows, 'row')}): local epsilon {local:g}.",
     ]

@@ -6,7 +6,8 @@ round only when it has seen at least n/2 votes against: the round is then *void*
 selects members anew. It exchanges a label in at most A rounds, the study's ``attempts``.
 
 Claim. Let sites follow the protocol, and let each roster alone have (epsilon, delta/A) against the learner. Then the
-whole study has (epsilon, delta) against the learner, also if it hides votes or causes void rounds.
+whole study has (epsilon, delta) against the learner, also if it hides votes or causes void rounds. A roster has this
+guarantee only against a learner that otherwise follows the protocol (``results.adversaries``).
 
 1. A void round has no report: that would take more than n votes. So a label affects the reports of only one round.
 2. Of a void round the learner sees only votes. They depend on faults and on selections, and not on labels or flips.

@@ -10,6 +10,7 @@ from protocol.deployed_rounds import CLASSES, LEARNER, SUM, Round
 
 from p2p_labeldp.cli import main, peer
 from p2p_labeldp.events import Guaranteed
+from p2p_labeldp.results.adversaries import RULES
 
 ADDRESS = f"{LEARNER.peer_id.hex()}@127.0.0.1:7800"
 ANYONE = "anyone may join: if the learner runs the other members itself, only the local epsilon holds"
@@ -88,8 +89,10 @@ def told(*states, label_budget=None, **parameters):
 def test_the_guarantee_of_resampling_is_printed_once_with_its_adversaries(run, command):
     events = told(target_epsilon=None, flip_probability=0.25)
     assert [line for line in run(command, events=events * 2) if "epsilon " in line and "warning" not in line] == [
-        "epsilon 0.370646 at delta 0.111 against the learner alone, with 0 of the 3 members colluding",
+        "epsilon 0.370646 at delta 0.111 against the learner alone, if it follows the protocol, with 0 of the 3 members"
+        " colluding",
         "local epsilon 1.09861 at delta 0 against the learner and a malicious member, or all",
+        str(RULES[None]),
         ANYONE,
     ]
 
@@ -110,5 +113,5 @@ def test_a_json_log_has_the_warning_and_the_guarantee(run, monkeypatch):
     for name in ("handlers", "level", "propagate"):  # so that they are restored
         monkeypatch.setattr(logger, name, copy.copy(getattr(logger, name)))
     lines = [json.loads(line) for line in run("peer", "--log-json --quiet", events=told())]
-    assert [line["level"] for line in lines] == ["warning", "info", "info", "info"]
+    assert [line["level"] for line in lines] == ["warning", "info", "info", "info", "info"]
     assert lines[1]["text"].startswith("epsilon 1 at delta 0.111 against the learner alone")

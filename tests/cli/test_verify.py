@@ -34,7 +34,7 @@ def test_each_check_has_one_line(one, capsys):
     lines = [line.split("  ") for line in out.splitlines()]
     assert (status, err) == (0, "")
     assert [line[0].strip() for line in lines][:4] == ["signature", "terms", "deltas", "holding minima"]
-    assert len(lines) == 17
+    assert len(lines) == 18
     assert "FAILED" not in out
     assert out.startswith("signature       not checked  unsigned: run on an in-memory network")
 

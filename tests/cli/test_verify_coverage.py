@@ -88,7 +88,9 @@ def test_the_line_of_a_receipt_covers_all_releases_of_its_label(tmp_path, verifi
     status, text = verdict["own receipt"]
     assert status == "ok"
     if total is None:
-        assert f"epsilon 1 at 0.111 against this learner alone; local epsilon {local:.6g} at 0 against the" in text
+        assert (
+            f"1 at 0.111 against this learner alone, if it follows the protocol; local epsilon {local:.6g} at" in text
+        )
     else:
         summed = sum(parameters.get("target_epsilon", 0.0) for parameters in earlier)
         assert f"{total} of this label, in total: epsilon {local + summed:.6g} at 0 against their learners" in text
@@ -106,4 +108,4 @@ def test_each_epsilon_is_printed_with_its_adversary(tmp_path, verified, kind, ad
     options = ["--engine", "population", "--quiet", "--set", f"mechanism.kind={kind}", "--out", str(tmp_path)]
     assert main(["run", "iris", *options]) == 0
     printed = [part.partition(":")[0] for part in verified(tmp_path)["views"][1].split("; ")]
-    assert printed[:3] == ["learner alone", *adversaries]
+    assert printed[:3] == ["learner alone" + ", if it follows the protocol" * (kind == "resampling"), *adversaries]

@@ -42,7 +42,8 @@ def test_a_statement_verifies_with_the_corrected_epsilon_beside_the_stated_one()
     said = texts(STORED)
     assert "at most 1 against the learner alone" in said["epsilons"]
     assert "corrected: 1.0146" in said["epsilons"]
-    assert "learner alone: 1 (corrected: 1.0146" in said["views"]
+    assert "learner alone, if it follows the protocol: 1 (corrected: 1.0146" in said["views"]
+    assert "only if the learner follows the protocol" in said["rule"]
 
 
 def test_the_same_numbers_fail_in_a_statement_of_this_version(tmp_path):

@@ -32,7 +32,7 @@ def said(capsys, *arguments):
 def test_every_check_of_a_saved_run_still_holds(stored, capsys):
     status, verdict = said(capsys, "verify", stored / "round", "--json")
     assert status == 0
-    assert Counter(check["status"] for check in verdict["checks"]) == {"ok": 18, "not checked": 1}
+    assert Counter(check["status"] for check in verdict["checks"]) == {"ok": 19, "not checked": 1}
 
 
 def test_a_statement_fits_the_receipt_in_the_state_of_a_peer(stored, capsys):

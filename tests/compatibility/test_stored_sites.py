@@ -114,7 +114,7 @@ def test_join_shows_what_holds_and_compares_its_limit_with_that(study, monkeypat
     join = ["join", "heart.invite", "patients.csv", "--site", "Graz", "--state", "Graz"]
     assert main([*join, f"--max-epsilon={CORRECTED}"]) == 0
     shown = capsys.readouterr().err
-    assert f"alone: epsilon {CORRECTED} at delta 1/81" in shown
+    assert f"if it follows the protocol: epsilon {CORRECTED} at delta 1/81" in shown
     assert f"states epsilon 0.1, but its flip probability gives only epsilon {CORRECTED}" in shown
     assert "warning: phase_seconds is 1.5" in shown
     assert main([*join, "--max-epsilon=0.1"]) == 5

@@ -7,6 +7,7 @@ import msgspec
 
 from p2p_labeldp.events import Event, Guaranteed
 from p2p_labeldp.network.deployed_peers import epsilon_of
+from p2p_labeldp.results.adversaries import rule_of
 
 
 class Announcer:
@@ -48,8 +49,12 @@ def _lines(guarantee: Guaranteed) -> Iterator[str]:
         yield f"{stated} against the learner and up to {colluders} of the {size} members, colluding or malicious"
         yield f"{local} against the learner and more such members, or all"
     else:
-        yield f"{stated} against the learner alone, with 0 of the {size} members colluding"
+        rule = None if guarantee.flip_probability is None else rule_of(None)  # a masked sum has no rule
+        whom = "learner alone" if rule is None else rule.learner
+        yield f"{stated} against the {whom}, with 0 of the {size} members colluding"
         yield f"{local} against the learner and a malicious member, or all"
+        if rule is not None:
+            yield str(rule)
     if guarantee.open_to_all:
         yield "anyone may join: if the learner runs the other members itself, only the local epsilon holds"
     else:

@@ -23,6 +23,8 @@ def closing_of(result: Result) -> dict[str, Any]:
         remarks.append(UNVERIFIED)
     if not result.views:
         remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
+    if (rule := summary.rule(result)) is not None:
+        remarks.append(str(rule))
     if not result.study and result.accuracy.private is not None:
         remarks.append(HELD_OUT)
     return {

@@ -1,6 +1,7 @@
 """One run's result for the terminal, with the verdict first. Epsilons and deltas are rounded up."""
 
 import math
+import textwrap
 from collections.abc import Sequence
 from typing import IO
 
@@ -17,6 +18,7 @@ STUDY = "seeded run: no privacy for these labels"
 UNVERIFIED = "unverified: the data set differs from the published one"
 SCOPE = "protects labels, not features"
 MOST_CLUSTERS = 9  # that are listed; more would push the verdict off the screen
+_WIDTH = 100  # of a paragraph
 HELD_OUT = "accuracy is measured on held-out rows, whose labels are not protected"
 
 
@@ -77,7 +79,8 @@ def _guarantees(result: Result) -> list[str]:
         rows.append([one.adversary, places_up(one.guarantee.epsilon), digits_up(one.guarantee.delta), one.method])
     seed = " without a seed" if result.study else ""
     worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
-    return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><")]
+    rule = textwrap.wrap(str(summary.rule(result) or ""), _WIDTH)
+    return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><"), *rule]
 
 
 def _clusters(clusters: Sequence[ClusterResult]) -> list[str]:

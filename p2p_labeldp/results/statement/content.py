@@ -20,6 +20,7 @@ from p2p_labeldp.crypto.identity import PUBLIC_BYTES, SIGNATURE_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.results import json_text
+from p2p_labeldp.results.adversaries import Rule, rule_of
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import ViewResult
 
@@ -92,6 +93,11 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
     def has_groups(self) -> bool:
         """Whether peers added up masked counts. If so, ``clusters`` lists the masking groups, one per roster."""
         return self.mechanism.kind == "masked_counts" and self.engine is not Engine.POPULATION
+
+    def rule_for(self, *clusters: StatedCluster) -> Rule | None:
+        """Returns the rule that the guarantee of these clusters rests on; None unless peers exchanged their labels."""
+        exchanged = self.mechanism.kind == "resampling" and self.exchange != "permute"
+        return rule_of(None) if exchanged and clusters else None
 
     def roster_of(self, cluster: int) -> int:
         """Returns the id of the roster that has the members of a cluster."""

@@ -208,7 +208,8 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     if cluster.flip_probability is not None:
         where = f"in cluster {cluster.id} of {cluster.size}, flipped with {cluster.flip_probability:g}"
     proviso = ", if the cluster was as large as stated" if alone else ""
-    learner, local = f"{cluster.epsilon:.6g} at {cluster.delta:.3g} against this learner alone", cluster.local_epsilon
+    whom = adversaries.name_of(adversaries.LEARNER, statement.mechanism.kind, statement.rule_for(cluster))
+    learner, local = f"{cluster.epsilon:.6g} at {cluster.delta:.3g} against this {whom}", cluster.local_epsilon
     if spent.releases > 1:
         where += f"; the ledger has {spent.releases} releases of this label, in total"
         learner, local, proviso = f"{spent.epsilon:.6g} at 0 against their learners alone", spent.local_epsilon, ""

@@ -21,7 +21,7 @@ from p2p_labeldp.mechanisms import kinds, no_privacy
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
-from p2p_labeldp.results.adversaries import RELAY, SITE, among_sites, name_of, ordered
+from p2p_labeldp.results.adversaries import LEARNER, RELAY, SITE, among_sites, name_of, ordered
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 from p2p_labeldp.results.statement.check_result import Check, failed, number_of, passed
 from p2p_labeldp.results.statement.content import Engine, StatedCluster, Statement
@@ -58,6 +58,8 @@ def checks(statement: Statement) -> Iterator[Check]:
         return
     yield _epsilons(statement, clusters, corrected[0], config, sized=resampled or statement.has_groups)
     yield _views(statement, views, corrected[1])
+    if (rule := statement.rule_for(*statement.clusters)) is not None:
+        yield passed("rule", f"{rule.name}. {rule.holds} {rule.proof}")
 
 
 def _parameters(statement: Statement) -> str:
@@ -156,7 +158,8 @@ def _epsilons(
             return failed("epsilons", f"cluster {stated.id}: its values do not fit the mechanism")
     target = None if config.mechanism.kind == no_privacy.KIND.key else config.mechanism.target_epsilon
     worst = _largest(clusters)
-    text = f"at most {_number(worst)} against the learner alone, calculated again for each cluster"
+    whom = name_of(LEARNER, config.mechanism.kind, statement.rule_for(*statement.clusters))
+    text = f"at most {_number(worst)} against the {whom}, calculated again for each cluster"
     if target is not None and not worst <= target * (1 + TOLERANCE):
         # This version can finish a round whose rosters the earlier one has signed. It states their true epsilon.
         if not _largest(_calculated(statement, config, late_members=False)[0]) <= target * (1 + TOLERANCE):
@@ -189,9 +192,11 @@ def _views(statement: Statement, views: list[ViewResult], corrected: list[ViewRe
     mechanism: str = statement.mechanism.kind
     if mechanism == central_mechanisms.RESAMPLING and statement.exchange == PERMUTE:
         mechanism = PERMUTE
+    rule = statement.rule_for(*statement.clusters)
     for view, true in zip(ordered(views), ordered(corrected), strict=True):
         correction = f" (corrected: {_number(true.epsilon)})" if true.epsilon > view.epsilon else ""
-        texts.append(f"{name_of(view.view, mechanism)}: {_number(view.epsilon)}{correction} at {_number(view.delta)}")
+        whom = name_of(view.view, mechanism, rule)
+        texts.append(f"{whom}: {_number(view.epsilon)}{correction} at {_number(view.delta)}")
     return passed("views", "; ".join(texts))
 
 

@@ -129,7 +129,7 @@ def test_the_page_begins_with_the_verdict_both_epsilons_and_one_figure():
     views = [view("learner", 0.3, 1e-4), view("learner+all", 1.5), view("mates", 0.0)]
     text = beginning(kept(changed(verdict=verdict, views=views)))
     assert "The model is useful at this epsilon:</strong> better than &#39;&lt;a&gt;" in text
-    assert "learner alone is 0.300 at delta 1.00e" in text
+    assert "learner alone, if it follows the protocol, is 0.300 at delta 1.00e" in text
     assert "whatever all others do, is 1.500 at delta 0." in text
     assert text.count("<figure>") == 1
     assert "most frequent label 0.600" in text

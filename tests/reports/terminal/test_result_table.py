@@ -45,17 +45,21 @@ def test_the_table_has_all_lines():
     assert shown(RESULT).splitlines() == [
         "The model has an accuracy of 0.965 on held-out rows.",
         "seeded run: no privacy for these labels (anyone who knows seed 7 can compute every flip)",
-        "Without a seed, the epsilon against the learner alone would be 1.235 at delta 1.24e-2.",
+        "Without a seed, the epsilon against the learner alone, if it follows the protocol, would be 1.235 at delta"
+        " 1.24e-2.",
         "Without a seed, the local epsilon, which holds whatever all others do, would be 2.905 at delta 0.",
         "",
         "accuracy 0.965; without privacy 0.991",
         "",
         "the guarantee without a seed, in the worst of 2 clusters; it protects labels, not features",
         "who learns what                                 epsilon  at delta  method",
-        "learner alone                                     1.235   1.24e-2  exact",
+        "learner alone, if it follows the protocol         1.235   1.24e-2  exact",
         "learner and 1 member that follows the protocol    1.235   1.13e-1  upper bound",
         "learner and a malicious member, or all            2.905         0  own flip only",
         "members without the learner                       0.000         0  encryption",
+        "Rule: that of version 0.2.0 and earlier. Epsilon holds only if the learner follows the protocol and",
+        "does not watch the network, and the remaining members reach each other. Otherwise the local epsilon",
+        "holds. This is not proved for rounds in which members are missing or late.",
         "",
         "cluster  members  flip probability  epsilon  at delta  local epsilon",
         "      0       25          0.051912    1.000   1.60e-3          2.905",
@@ -92,7 +96,7 @@ def test_both_epsilons_have_the_same_style():
     console = Console(file=file, force_terminal=True, color_system="truecolor", highlight=False, width=100)
     console.print(result_table.render(RESULT, title="x"))
     rows = [line for line in file.getvalue().splitlines() if "1.60e-3" in line or "local epsilon" in line]
-    rows = [row for row in rows if "learner" not in row and "seed" not in row]
+    rows = [row for row in rows if "learner" not in row and "seed" not in row and "network" not in row]
     assert len(rows) == 2
     assert not any("\x1b" in row for row in rows)  # both without a style
     assert "\x1b" in file.getvalue()

@@ -131,7 +131,7 @@ def test_with_the_file_alone_the_cluster_size_is_not_checked(one):
     verdict = verify(directory / "guarantee.json", receipt=own)
     assert verdict.holds
     assert (
-        "against this learner alone, if the cluster was as large as stated;" in texts(verdict, Status.OK)["own receipt"]
+        "if it follows the protocol, if the cluster was as large as stated;" in texts(verdict, Status.OK)["own receipt"]
     )
     assert {"rosters", "sizes"} <= set(texts(verify(directory, receipt=own)))
     sign(honest, directory, learner(scene))  # the control

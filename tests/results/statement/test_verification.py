@@ -25,7 +25,7 @@ def test_a_signed_round_passes_every_check(one):
     found = statuses(verdict)
     assert [name for name, status in found.items() if status is not Status.OK] == ["coins"]
     assert set(found) == {
-        *("signature", "terms", "deltas", "holding minima", "flips", "epsilons", "views"),
+        *("signature", "terms", "deltas", "holding minima", "flips", "epsilons", "views", "rule"),
         *("config.json", "result.json", "facts", "sizes", "reports", "outcomes", "noisy.csv", "who asked whom"),
         *("manifest", "rosters", "receipts", "coins"),
     }
