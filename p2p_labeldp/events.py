@@ -6,17 +6,25 @@ adversary views, reports and the dashboard are computed from them.
 In a local run, ``peer`` is the peer's number, starting from 0. In a deployment, where peers are not numbered, it is the
 peer's id (hex). Only two events contain a flipped label: ``Flipped``, which the peer saves and never exports, and the
 learner's ``Accepted``. No event contains a true label. ``at`` is in seconds since the round opened.
+
+Under the rule of the agreed pool, a peer must record nothing that depends on its selection before it reports. So
+``Answered``, ``Held``, ``Ready`` and ``Tallied``, and ``Exchanged`` for the calls of the curious mode, are recorded
+only in a seeded run, whose seed shows all selections anyway. Rounds under the rule of 0.2.0 always have them.
+
+A *bitmap* has one bit for each member, in the roster's order, starting with the lowest bit of the first byte.
 """
 
 from collections.abc import Iterable
 from enum import StrEnum
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 
 import msgspec
 
 from p2p_labeldp.errors import ConfigurationError
 
 Name: TypeAlias = int | str
+Adversary: TypeAlias = Literal["curious", "malicious"]
+"""The learner against which a roster's rule protects. Where it is None, the roster follows the rule of 0.2.0."""
 
 MAX_ABOUT = 300  # characters; keeps a line short enough for one atomic write to a pipe
 SHORT_ID = 16
@@ -60,6 +68,11 @@ class Reason(StrEnum):
     NOT_SUMMED = "not_summed"
     BAD_SUM = "bad_sum"
     NOT_CALLED = "not_called"
+    NO_POOL = "no_pool"
+    """The round ended before the cluster had agreed on a pool that is large enough."""
+    NOT_IN_POOL = "not_in_pool"
+    """The peer or its selected member is not in the pool, or the peer did not reach a member that is. One reason covers
+    all three cases, so that it says no more about the selection than the missing report does."""
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, tag_field="fact", tag="Fact"):
@@ -109,13 +122,14 @@ class Gathered(Event, frozen=True, tag=True):
 
 
 class Signed(Event, frozen=True, tag=True):
-    """The learner signed the roster of a cluster of ``size`` members."""
+    """The learner signed the roster of a cluster of ``size`` members. ``adversary`` names its rule."""
 
     cluster: int
     size: int
     flip_probability: float
     delta: float
     holding_minimum: int
+    adversary: Adversary | None = None
 
 
 class Listed(Event, frozen=True, tag=True):
@@ -137,6 +151,7 @@ class Guaranteed(Event, frozen=True, tag=True):
     ``epsilon`` is None if the manifest fixes the flip probability instead, or if a roster of version 0.1.0 misses its
     target. ``flip_probability`` is None in a masked sum. ``colluders`` is the number of malicious members for which
     ``epsilon`` still holds. ``releases`` and the totals cover all releases of the label, this one included.
+    ``adversary`` names the roster's rule.
     """
 
     size: int
@@ -151,6 +166,7 @@ class Guaranteed(Event, frozen=True, tag=True):
     releases: int
     total_epsilon: float
     total_local_epsilon: float
+    adversary: Adversary | None = None
 
 
 class Flipped(Event, frozen=True, tag=True):
@@ -202,6 +218,39 @@ class Tallied(Event, frozen=True, tag=True):
 
     ready: bytes
     holding: bytes
+
+
+class Pooled(Event, frozen=True, tag=True):
+    """The learner fixed the pool of a cluster, a bitmap of the members whose labels can be reported."""
+
+    cluster: int
+    pool: bytes
+
+
+class Took(Event, frozen=True, tag=True):
+    """The peer stored the pool that the learner sent, a bitmap, and stopped calling members."""
+
+    pool: bytes
+
+
+class Settled(Event, frozen=True, tag=True):
+    """What the learner knew about a cluster at the end of the round. Rosters without ``adversary`` have no such event.
+
+    Args:
+        present: Bitmap of the members that asked for the pool, and so were there after they had accepted the roster.
+            A member that leaves later is in it too. After a restart, the learner has lost the earlier requests.
+        finished: Bitmap of the members that sent a report, or said that they abstain.
+        agreed: Whether the cluster had a pool and, against a malicious learner, endorsements of more than half of its
+            members. Otherwise no member could report.
+        best_pool: Size of the pool or, if none was fixed, of the best pool that a lower minimum would have allowed.
+            It is 0 if no minimum would have helped, for example because half of the members were not there to endorse.
+    """
+
+    cluster: int
+    present: bytes
+    finished: bytes
+    agreed: bool
+    best_pool: int
 
 
 class Reported(Event, frozen=True, tag=True):
@@ -313,6 +362,9 @@ AnyFact: TypeAlias = (
     | Held
     | Ready
     | Tallied
+    | Pooled
+    | Took
+    | Settled
     | Reported
     | Accepted
     | Counted

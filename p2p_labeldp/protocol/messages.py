@@ -18,6 +18,7 @@ from msgspec import Meta
 from p2p_labeldp.events import Reason
 
 DIGEST_BYTES = 32
+STATE_BYTES = 8  # of the random id of a peer's state file; a new file has the same ones with probability 2^-64
 ROOT_BYTES = 8  # salted hash of a set of records; short, because attackers do not know the salt in advance
 SALTED_ID_BYTES = 3  # id of a record in one gossip exchange; two records have the same with probability 2^-23
 ROUND_START_BYTES = 8  # first bytes of the round's id, which detect mistakes in gossip; records contain the whole id

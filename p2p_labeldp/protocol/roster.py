@@ -30,20 +30,25 @@ from p2p_labeldp.errors import (
     ProtocolError,
     RosterMismatch,
 )
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms.randomized_response import largest_flip
 from p2p_labeldp.protocol.manifest import OpenedManifest
-from p2p_labeldp.protocol.messages import DIGEST_BYTES, MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES, Cluster, Hash
+from p2p_labeldp.protocol.messages import DIGEST_BYTES, MAX_CLUSTER_SIZE, MAX_ENVELOPE_BYTES, STATE_BYTES, Cluster, Hash
 from p2p_labeldp.protocol.wire import decode_payload
 
 KIND = "roster"
 KEPT_ROSTERS = 256  # verified rosters that a process keeps, one for each cluster of its peers
 
 
-class Roster(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class Roster(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
     """Signed content of a roster.
 
     ``members`` contains the ids, 32 bytes each, sorted by the peers' indices in a local run and then by id. A peer
     selects a member by its position in this list.
+
+    ``adversary`` names the rule of the round for this cluster. A roster without it follows the rule of 0.2.0, and has
+    the encoding of that version. A roster against a malicious learner has the ``states`` of its members in the same
+    order: the first bytes of the random id of each state file, so that a member that has lost its state refuses it.
     """
 
     round_id: Hash
@@ -52,6 +57,8 @@ class Roster(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     delta: float
     holding_minimum: Annotated[int, Meta(ge=1)]
     flip_probability: Annotated[float, Meta(ge=0, le=1)]
+    adversary: Adversary | None = None
+    states: Annotated[bytes, Meta(max_length=STATE_BYTES * MAX_CLUSTER_SIZE)] = b""
 
     @property
     def is_for_sum(self) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from p2p_labeldp.accounting.planning import RosterPlan
-from p2p_labeldp.events import Counted, Name
+from p2p_labeldp.events import Adversary, Counted, Name
 from p2p_labeldp.protocol.learner.collector import Collector
 from p2p_labeldp.protocol.report import AcceptedReport
 from p2p_labeldp.protocol.summing.collector import SumCollector
@@ -19,11 +19,12 @@ class CollectedRoster(msgspec.Struct, frozen=True, array_like=True):
     flip_probability: float
     delta: float
     holding_minimum: int
+    adversary: Adversary | None = None
 
     @classmethod
-    def of(cls, cluster: int, plan: RosterPlan) -> CollectedRoster:
+    def of(cls, cluster: int, plan: RosterPlan, adversary: Adversary | None = None) -> CollectedRoster:
         """Copies a cluster's size and privacy parameters from ``plan``."""
-        return cls(cluster, plan.size, plan.flip_probability, plan.delta, plan.holding_minimum)
+        return cls(cluster, plan.size, plan.flip_probability, plan.delta, plan.holding_minimum, adversary)
 
 
 class Evidence(msgspec.Struct, frozen=True, kw_only=True):
