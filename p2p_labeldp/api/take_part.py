@@ -23,6 +23,7 @@ from p2p_labeldp import durable_files
 from p2p_labeldp.api.arguments import overrides_of
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.api.simulation import Simulated, account_of
+from p2p_labeldp.config.public_features import refuse_updates
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.labels import Example, LabelSpace
 from p2p_labeldp.errors import ConfigurationError, check_number, refusing_path
@@ -246,6 +247,7 @@ async def open_round(
         values = {name: np.asarray(value).tolist() for name, value in given.items() if value is not None}
         values |= settings or {}
         config = configs.from_mapping({"data": {"name": "public features"}}, overrides_of(values))
+        refuse_updates(config, overrides_of(values))
         return public_round.of_features(config, rows, reading, suggest="clusters.count" not in values).prepared()
 
     async def lead() -> Simulated:

@@ -16,6 +16,7 @@ from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import next_commands
 from p2p_labeldp.cli.output.new_file import warn_about_secrets
 from p2p_labeldp.config import Config, locate, text_files
+from p2p_labeldp.config.public_features import refuse_updates
 from p2p_labeldp.deployment.shard import read_content
 from p2p_labeldp.engines.processes import machine_limits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
@@ -194,6 +195,7 @@ def _plan(
         shards, fields["--shards"] = peers, "--shards (not given, so --peers)"
     with renaming_field(fields):
         source = table.subject(configuration, seed=None, overrides=overrides)
+    refuse_updates(source.config, source.changes, source=source.file)
     with renaming_field({**source.options, **fields}):
         chosen = source.config
         if source.own:

@@ -14,12 +14,18 @@ from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, next_commands
+from p2p_labeldp.config.public_features import asks_for_updates
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
 YOUNG_OBJECTS = 20_000  # between garbage collections
 FEW_REPORTS = (
     "note: most peers did not report. If other programs kept this computer busy, peers missed their deadlines;"
     " --set network.clock=simulated runs the same round at any load"
+)
+
+_NO_UPDATES = (
+    "warning: only `federate` uses the settings of private updates; this is a round of labels, whose reports and saved"
+    " files contain the features"
 )
 
 HELP = """\
@@ -95,6 +101,8 @@ def command(
     if suggest and not source.own:
         raise ConfigurationError("given without --csv; add --csv FILE", field="--suggest")
     chosen, seed = source.config, source.seed
+    if asks_for_updates(chosen, source.changes, source=source.file):
+        typer.echo(_NO_UPDATES, err=True)
 
     from p2p_labeldp import experiment
     from p2p_labeldp.cli.output import progress, table_notes

@@ -6,6 +6,7 @@ import msgspec
 
 from p2p_labeldp.accounting.views import PERMUTE
 from p2p_labeldp.config import Config
+from p2p_labeldp.config.public_features import refuse_updates
 from p2p_labeldp.data.user_tables import UserTable
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.processes import check_engine as check_engine
@@ -60,7 +61,8 @@ def check_supported(config: Config, engine: str) -> None:
 
 
 def check_deployable(config: Config) -> None:
-    """Refuses an exchange phase that deployed peers would refuse."""
+    """Refuses settings of private updates, and an exchange phase that deployed peers would refuse."""
+    refuse_updates(config)
     seconds = config.exchange.deadlines.exchange
     if config.mechanism.kind == kinds.RESAMPLING and (seconds or math.inf) < LEAST_EXCHANGE_SECONDS:
         raise ConfigurationError(

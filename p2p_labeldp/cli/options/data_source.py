@@ -110,6 +110,11 @@ class Subject:
     options: Mapping[str, str]
     changes: Sequence[str] = ()
 
+    @property
+    def file(self) -> str | None:
+        """Name or path of the configuration; None for a table."""
+        return None if self.own else self.title
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TableOptions:

@@ -11,6 +11,7 @@ import typer
 
 from p2p_labeldp.cli.options import data_source
 from p2p_labeldp.cli.output.answers import refuse_given
+from p2p_labeldp.config.public_features import refuse_updates
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.network.options import keys_of
 
@@ -60,16 +61,21 @@ def chosen(
         unused = replace(options, epsilon=None, clusters=options.clusters if public else None)
         refuse_given(asdict(unused), f"given, but {source!r} is not a table; leave it out")
     if not (table or public):
-        return options.subject(source, seed=None, overrides=overrides).config
+        config = options.subject(source, seed=None, overrides=overrides).config
+        refuse_updates(config, overrides or (), source=source)
+        return config
 
     from p2p_labeldp.experiment import public_round
 
     if public:
         target = [] if options.epsilon is None else [f"mechanism.target_epsilon={options.epsilon}"]
         with renaming_field(data_source.OF_BOTH if target else {}):
-            return public_round.read(source, [*(overrides or []), *target])
+            found = public_round.read(source, [*(overrides or []), *target])
+        refuse_updates(found.config, overrides or ())
+        return found
     # A configuration with a table must name a label, but no column is read as such.
     asked = replace(options, label="label").subject(source, seed=None, overrides=overrides)
+    refuse_updates(asked.config, asked.changes)
     with renaming_field({**asked.options, "data.csv": "TABLE"}):
         found = public_round.of_table(asked.config, suggest=not asked.fixed, say=say)
     say(f"each peer's features, in order: {', '.join(found.reading.features)}")

@@ -1,0 +1,43 @@
+"""Keeps a configuration of private updates out of rounds of labels.
+
+Private updates hide a peer's features, but in a round of labels every peer sends them. Whoever configures updates
+therefore expects a protection that such a round does not give, so its section ``updates`` must not be ignored.
+"""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from p2p_labeldp.config import text_files
+from p2p_labeldp.config.reading import locate
+from p2p_labeldp.config.sections import Config
+from p2p_labeldp.config.updates import Updates
+from p2p_labeldp.errors import ConfigurationError
+
+
+def asks_for_updates(config: Config, overrides: Sequence[str] = (), *, source: str | None = None) -> bool:
+    """Returns whether a configuration has settings of private updates.
+
+    A setting that has its default value leaves no trace in ``config``. It is found in what ``config`` was loaded from:
+    the name or path ``source``, and the ``overrides``.
+    """
+    changes = ([part.strip() for part in override.partition("=")] for override in overrides)
+    return (
+        config.updates != Updates()
+        or any(key.startswith("updates.") and value not in ("none", "null") for key, _, value in changes)
+        or (source is not None and _has_section(locate(source)))
+    )
+
+
+def _has_section(file: Path) -> bool:
+    readable_again = file.is_file()  # a pipe is not
+    return readable_again and "updates" in text_files.toml(text_files.read(file, field="configuration"))
+
+
+def refuse_updates(config: Config, overrides: Sequence[str] = (), *, source: str | None = None) -> None:
+    """Raises ``ConfigurationError`` if ``asks_for_updates`` holds. Real parties call it before they open a round."""
+    if asks_for_updates(config, overrides, source=source):
+        raise ConfigurationError(
+            "given, but this is a round of labels, in which every peer sends its features; simulate private updates"
+            " with `federate`, or remove these settings if the features are public",
+            field="updates",
+        )
