@@ -17,6 +17,7 @@ import numpy.typing as npt
 from p2p_labeldp.data.user_tables import UserTable, disclosure_warnings
 from p2p_labeldp.data.user_tables.cells import Cells
 from p2p_labeldp.data.user_tables.identifier_columns import is_identifier, may_be_identifier
+from p2p_labeldp.data.user_tables.index_columns import named_as_index
 from p2p_labeldp.errors import PrivacyWarning
 
 _DEVIATIONS = 4  # standard deviations by which an order must differ from a random one
@@ -51,7 +52,16 @@ def about_features(X: Any, labels: npt.NDArray[np.integer], *, repeats: bool) ->
     varies = (features != features[0]).any()  # with groups, X can be a placeholder
     repeated = disclosure_warnings.repeated_rows(features.T) if repeats and varies else []
     names = tuple(map(str, getattr(X, "columns", [f"x{i}" for i in range(features.shape[1])])))
-    return [*disclosure_warnings.diagnostics(features, names, labels), *repeated]
+    return [*disclosure_warnings.diagnostics(features, names, labels), *repeated, *about_index(names)]
+
+
+def about_index(names: Iterable[object]) -> list[str]:
+    """Names the columns that hold the index of a data frame. It is for functions that cannot leave a column out."""
+    return [
+        f"{name!r} is the index of a data frame: features are public, so it shows an earlier order of the rows, and the"
+        " labels if the rows were sorted by them; drop this column"
+        for name in named_as_index([str(name) for name in names])
+    ]
 
 
 def about_table(table: UserTable | None) -> list[str]:

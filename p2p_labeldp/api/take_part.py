@@ -20,6 +20,7 @@ import numpy.typing as npt
 
 from p2p_labeldp import config as configs
 from p2p_labeldp import durable_files
+from p2p_labeldp.api import array_warnings
 from p2p_labeldp.api.arguments import overrides_of
 from p2p_labeldp.api.frames import feature_matrix
 from p2p_labeldp.api.simulation import Simulated, account_of
@@ -329,6 +330,8 @@ def _numbers(features: Any, *, dimensions: int) -> npt.NDArray[np.float64]:
     if found.ndim != dimensions or not found.size:
         needed = "(d,)" if dimensions == 1 else "(n, d)"
         raise ConfigurationError(f"shape {found.shape} given; {needed} is needed", field="features")
+    if hasattr(features, "columns") or hasattr(features, "keys"):  # a frame, or one of its rows
+        array_warnings.warn(array_warnings.about_index(features.columns if found.ndim == 2 else features.keys()))
     return found
 
 

@@ -5,7 +5,8 @@ The file is read as text, a conversion is chosen for each column, and the column
 - ``table_files``: a file of any kind; ``file_kinds`` unpacks it, ``csv_reader``, ``workbooks`` and ``statistics_files``
   read it, ``table_layout`` finds the header, ``other_lines`` removes totals and footnotes, ``hidden_cells`` finds
   the rows and columns that a workbook hides, ``sheet_surveys`` its size and its percentages
-- ``feature_columns`` and ``label_column``: decide how each column is read, or ask the user
+- ``feature_columns`` and ``label_column``: decide how each column is read, or ask the user; ``index_columns``
+  and ``identifier_columns`` find the columns that only number the rows
 - ``column_readings`` and ``table_reading``: these decisions as a record that can be saved and applied to new rows
 - ``disclosure_warnings``: what the table may reveal
 - ``table``: combines these steps

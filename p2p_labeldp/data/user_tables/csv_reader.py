@@ -67,7 +67,14 @@ def parse(
     parts = _parts(islice(_lines(data, name), skipped, None), chosen, skipped)
     found = table_of(parts, header, separator=SEPARATORS.get(chosen, "space"), classes=classes)
     notes += found.notes
-    return Rows(names=found.names, columns=found.columns, lines=found.lines.tolist(), separator=chosen, notes=notes)
+    return Rows(
+        names=found.names,
+        columns=found.columns,
+        lines=found.lines.tolist(),
+        separator=chosen,
+        notes=notes,
+        unnamed_columns=found.unnamed_columns(header),
+    )
 
 
 def _lines(data: bytes, encoding: str) -> Iterator[str]:

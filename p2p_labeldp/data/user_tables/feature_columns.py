@@ -1,9 +1,10 @@
 """Decides how each feature column of a table is read. The decisions never depend on labels.
 
 A numeric column becomes one feature. Its missing values are replaced by the median and marked in an extra feature. A
-column of a few texts becomes a 0/1 column for each text, or one column if there are two. Four kinds of columns are left
-out, each with a note: hidden ones, those that never change, identifiers, and those of too many texts. A question is
-asked where only the owner of the table can know the answer: numbers mixed with words, and mostly empty columns.
+column of a few texts becomes a 0/1 column for each text, or one column if there are two. Five kinds of columns are left
+out, each with a note: hidden ones, the index of a data frame, those that never change, identifiers, and those of too
+many texts. A question is asked where only the owner of the table can know the answer: numbers mixed with words, and
+mostly empty columns.
 """
 
 from dataclasses import dataclass, field
@@ -17,6 +18,7 @@ from p2p_labeldp.data.user_tables.column_readings import ColumnReading, Floats
 from p2p_labeldp.data.user_tables.decimal_signs import decimal_signs
 from p2p_labeldp.data.user_tables.decisions import Column, Decision
 from p2p_labeldp.data.user_tables.findings import ColumnSummary, Finding, UnsettledTable, quoted, table_error
+from p2p_labeldp.data.user_tables.index_columns import index_columns
 from p2p_labeldp.data.user_tables.number_columns import number_column
 from p2p_labeldp.data.user_tables.records import check_features
 from p2p_labeldp.data.user_tables.rows import Rows
@@ -72,14 +74,14 @@ def examine(rows: Rows, *, label: str, choices: Choices) -> Features:
         given=choices.decimal,
         separator=rows.separator,
     )
-    found, hidden = Features(findings=findings), set(rows.hidden_columns)
+    found, hidden, index = Features(findings=findings), set(rows.hidden_columns) - kept, index_columns(rows) - kept
     for name, cells in wanted.items():
         choice = _with_signs(cells, chosen.get(name, ColumnChoice()))
         column = Column(name, cells, rows, decimal=decimals.get(name, "."), choice=choice, keep=name in kept)
         if name in left_out:
             found.summaries.append(column.summary("left out", why="as asked"))
             continue
-        decision = _hidden(column) if name in hidden and not column.keep else _decided(column)
+        decision = _hidden(column) if name in hidden else _index(column) if name in index else _decided(column)
         found.summaries.append(decision.summary)
         found.findings += decision.findings
         if decision.reading is not None:
@@ -110,6 +112,13 @@ def _hidden(column: Column) -> Decision:
     keep, leave_out = ("--keep", column.name), ("--leave-out", column.name)
     hint = f"; {quoted(leave_out)} confirms this, {quoted(keep)} makes it public"
     return column.left_out("it is hidden in the workbook", *leave_out, hint=hint)
+
+
+def _index(column: Column) -> Decision:
+    hint = (
+        f", which can show an earlier order of the rows and so their labels ({quoted(['--keep', column.name])} if not)"
+    )
+    return column.left_out("the index of a data frame", hint=hint)
 
 
 def _decided(column: Column) -> Decision:

@@ -27,6 +27,7 @@ class Rows:
         hidden_rows: Indices of the rows that a workbook hides, by hand or by a filter.
         hidden_columns: Names of the columns that a workbook hides.
         value_labels: By column, the number behind each text that a statistics file shows in its place.
+        unnamed_columns: Number of columns at the start that have no name in the file.
     """
 
     names: list[str]
@@ -37,6 +38,7 @@ class Rows:
     hidden_rows: Sequence[int] = ()
     hidden_columns: tuple[str, ...] = ()
     value_labels: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
+    unnamed_columns: int = 0
     _exact: dict[str, int] = field(init=False, repr=False, compare=False, default_factory=dict)
     _loose: dict[str, str | None] = field(init=False, repr=False, compare=False, default_factory=dict)
 

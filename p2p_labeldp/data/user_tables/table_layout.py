@@ -52,6 +52,10 @@ class Table:
     notes: list[str]
     places: Sequence[int] = ()
 
+    def unnamed_columns(self, header: Header) -> int:
+        """Returns the number of columns at the start for which the header has no name."""
+        return next((count for count, place in enumerate(self.places) if header.names[place]), len(self.places))
+
 
 def header_of(records: Sequence[tuple[int, Record]], width: int, label: Known = None) -> Header:
     """Finds the header among the first non-empty records, given with their lines. Most have ``width`` fields.

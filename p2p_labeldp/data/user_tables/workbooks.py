@@ -98,6 +98,7 @@ def _table(content: Content, sheet: CalamineSheet, label: Known, classes: Sequen
     hidden = hidden_in(content.data, sheet.name, height=height, width=width)
     notes += [*found.notes, *[_UNCHECKED] * (hidden is None or survey is None)]
     rows = Rows(names=found.names, columns=found.columns, lines=found.lines.tolist(), separator="", notes=notes)
+    rows = replace(rows, unnamed_columns=found.unnamed_columns(header))
     if hidden is None:
         return rows
     return replace(
