@@ -1,89 +1,214 @@
-"""Limits how many connections a process opens at once, in total and per address."""
+"""Decides which of a process' requests may open a connection next.
+
+A process with a hundred peers has thousands of requests at once, but opens only a few dozen connections. A living
+server returns a connection within milliseconds, while a dead or frozen one keeps it until the request times out. So in
+a single queue, requests to a dead host soon hold every connection, even if they are a small share of all requests. A
+limit for each address does not prevent this, because every peer on that host has a port of its own.
+
+A process therefore has spare connections for servers that do not answer:
+
+- A request that has no response after ``OVERDUE_SECONDS`` is *overdue*. It stays open, since the server may only be
+  slow, but it now counts as a spare connection, and the next request takes its place.
+- If nothing else was answered there meanwhile, its address is *silent* until the next response. Requests to a silent
+  address use only spare connections, so repeating them delays nobody else.
+- A host becomes silent in the same way. Its other ports are then tried two at a time. They are not given up, because
+  they can belong to other processes. Any other host can have half of the usual connections, so that one host that has
+  just died does not stop the others even for a second.
+
+Only senders, addresses and times decide the order. This module never sees the content of a request.
+"""
+
+from __future__ import annotations
 
 import asyncio
 import heapq
 import itertools
-from collections import OrderedDict
-from collections.abc import AsyncIterator
+from collections import Counter
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 
 HostPort = tuple[str, int]
 
+OVERDUE_SECONDS = 1.0
+_TO_A_SILENT_HOST = 2  # requests that are not overdue yet
+_KEPT_SILENT = 1 << 16  # hosts and addresses; other parties choose them
 
-@dataclass(slots=True)
+_Rank = tuple[bool, int]  # whether a request is a repeat, and its order of arrival
+
+
+@dataclass(slots=True, eq=False)
+class _Limit:
+    """A number of connections, and a heap of the requests that wait because all of them are in use."""
+
+    most: int
+    used: int = 0
+    waiting: list[tuple[_Rank, _Request]] = field(default_factory=list)
+
+
+@dataclass(slots=True, eq=False)
+class _Host:
+    """A host with open or waiting requests."""
+
+    usual: _Limit
+    to_silent: _Limit
+    addresses: int = 0
+    responses: int = 0
+
+
+@dataclass(slots=True, eq=False)
 class _Queue:
-    """Open connections to one address, and the requests that wait for another one."""
+    """An address with open or waiting requests."""
 
-    open: int = 0
-    waiting: OrderedDict[asyncio.Future[None], int] = field(default_factory=OrderedDict)  # with their order of arrival
-    is_candidate: bool = False  # its first request waits only for the limit in total
+    place: HostPort
+    host: _Host
+    limit: _Limit
+    requests: dict[_Request, None] = field(default_factory=dict)
+    parties: Counter[bytes] = field(default_factory=Counter)
+    responses: int = 0
+
+
+@dataclass(slots=True, eq=False)
+class _Request:
+    queue: _Queue
+    rank: _Rank
+    granted: asyncio.Future[None]
+    waits_for: _Limit | None = None  # its entries in the heaps of other limits are out of date
+    holds: Sequence[_Limit] = ()
+    timer: asyncio.TimerHandle | None = None
 
 
 class ConnectionLimit:
-    """Grants connections in order of arrival, subject to a total limit and a limit per address.
+    """Grants connections in order of arrival, but first tries before repeats.
 
-    The limit per address keeps a slow or popular address from taking all connections. Both limits are checked together:
-    a request that waits for its address takes no connection from requests to other addresses, and a popular address
-    does not fall behind while many others wait. Two nested semaphores would not guarantee this.
+    A request needs room under several limits, and takes all of them at once. So a request that waits for its address
+    takes no connection from requests to other addresses, and a popular address does not fall behind while many others
+    wait. Nested semaphores would not guarantee this.
 
     Args:
-        in_all: Maximum number of connections, without those to ``apart``.
+        in_all: Maximum number of connections, without the spare ones and those to ``apart``.
         to_one: Maximum number of connections to one host and port.
         apart: Addresses for which only ``to_one`` holds, such as the learner's. Requests to them never wait for others.
+        spare: Number of further connections for servers that do not answer. Without any, no request becomes overdue.
     """
 
-    def __init__(self, *, in_all: int, to_one: int, apart: frozenset[HostPort] = frozenset()) -> None:
-        self._free = in_all
-        self._to_one = to_one
-        self._apart = apart
-        self._queues: dict[HostPort, _Queue] = {}  # only addresses with an open or waiting connection
-        self._candidates: list[tuple[int, HostPort]] = []  # heap of addresses, by the arrival of their first request
+    def __init__(self, *, in_all: int, to_one: int, apart: frozenset[HostPort] = frozenset(), spare: int = 0) -> None:
+        self._to_one, self._apart, self._spare = to_one, apart, spare
+        self._to_a_host = max(in_all // 2, 1)
+        self._total, self._usual = _Limit(in_all + spare), _Limit(in_all)
+        self._to_silent = _Limit(max(spare // 4, 1))  # the rest is for requests that become overdue
+        self._queues: dict[HostPort, _Queue] = {}
+        self._hosts: dict[str, _Host] = {}
+        self._silent: dict[HostPort | str, None] = {}  # addresses and hosts; the oldest first
         self._arrivals = itertools.count()
 
     @asynccontextmanager
-    async def taken(self, place: HostPort) -> AsyncIterator[None]:
-        """Waits until a connection to ``place`` is allowed, and counts it as open inside the block."""
-        queue = self._queues.setdefault(place, _Queue())
-        granted = asyncio.get_running_loop().create_future()
-        queue.waiting[granted] = next(self._arrivals)
-        self._grant(place, queue)
+    async def taken(self, place: HostPort, *, parties: bytes = b"") -> AsyncIterator[None]:
+        """Waits until a connection to ``place`` is allowed, and counts it as open inside the block.
+
+        A block that ends without an exception counts as a response. ``parties`` names sender and recipient. A request
+        counts as a repeat if an earlier one of the same parties is still waiting or open.
+        """
+        queue = self._queues.get(place) or self._new_queue(place)
+        rank = bool(parties and queue.parties[parties]), next(self._arrivals)
+        request = _Request(queue, rank, asyncio.get_running_loop().create_future())
+        queue.requests[request] = None
+        queue.parties[parties] += 1
+        self._admit(request)
         try:
-            await granted
+            await request.granted
             yield
+            self._answered(queue)
         finally:
-            if queue.waiting.pop(granted, None) is None:  # it was granted, possibly just before it was cancelled
-                queue.open -= 1
-                self._free += place not in self._apart
-            self._grant(place, queue)
-            if not (queue.open or queue.waiting):
-                del self._queues[place]
+            self._end(request, parties)
 
-    def _grant(self, place: HostPort, queue: _Queue) -> None:
-        """Grants all connections that are possible after a change in the queue of ``place``."""
-        if place in self._apart:
-            while queue.waiting and queue.open < self._to_one:
-                self._open_next(queue)
-            return
-        self._add_candidate(place, queue)
-        while self._free and self._candidates:
-            _, place = heapq.heappop(self._candidates)
-            candidate = self._queues.get(place)
-            if candidate is None:
-                continue  # all its requests were cancelled
-            candidate.is_candidate = False
-            if candidate.waiting and candidate.open < self._to_one:
-                self._free -= 1
-                self._open_next(candidate)
-            self._add_candidate(place, candidate)
+    def _new_queue(self, place: HostPort) -> _Queue:
+        name = place[0]
+        if name not in self._hosts:
+            usual = _TO_A_SILENT_HOST if name in self._silent else self._to_a_host
+            self._hosts[name] = _Host(_Limit(usual), _Limit(max(self._to_silent.most // 4, 1)))
+        self._hosts[name].addresses += 1
+        self._queues[place] = _Queue(place, self._hosts[name], _Limit(self._to_one))
+        return self._queues[place]
 
-    def _add_candidate(self, place: HostPort, queue: _Queue) -> None:
-        if queue.waiting and not queue.is_candidate and queue.open < self._to_one:
-            queue.is_candidate = True
-            heapq.heappush(self._candidates, (next(iter(queue.waiting.values())), place))
+    def _limits(self, queue: _Queue) -> Sequence[_Limit]:
+        """Returns the limits that hold for the next request to an address, the narrowest first."""
+        if queue.place in self._apart:
+            return (queue.limit,)
+        if not self._spare:
+            return queue.limit, self._total
+        if queue.place in self._silent:
+            return queue.limit, queue.host.to_silent, self._to_silent, self._total
+        return queue.limit, queue.host.usual, self._usual, self._total
 
-    def _open_next(self, queue: _Queue) -> None:
-        granted, _ = queue.waiting.popitem(last=False)
-        queue.open += 1
-        if not granted.done():
-            granted.set_result(None)
+    def _admit(self, request: _Request) -> None:
+        """Grants the connection, or lets the request wait for the first limit that has no room."""
+        queue = request.queue
+        limits = self._limits(queue)
+        for limit in limits:
+            if limit.used >= limit.most:
+                request.waits_for = limit
+                heapq.heappush(limit.waiting, (request.rank, request))
+                return
+        for limit in limits:
+            limit.used += 1
+        request.waits_for, request.holds = None, limits
+        if self._usual in limits:
+            responses = queue.responses, queue.host.responses
+            request.timer = asyncio.get_running_loop().call_later(OVERDUE_SECONDS, self._overdue, request, *responses)
+        if not request.granted.done():  # it can be cancelled already
+            request.granted.set_result(None)
+
+    def _release(self, limits: Sequence[_Limit]) -> None:
+        for limit in limits:
+            limit.used -= 1
+        self._admit_waiting(limits)
+
+    def _admit_waiting(self, limits: Sequence[_Limit]) -> None:
+        while with_room := [limit for limit in limits if limit.waiting and limit.used < limit.most]:
+            limit = min(with_room, key=lambda limit: limit.waiting[0][0])
+            _, request = heapq.heappop(limit.waiting)
+            if request.waits_for is limit:
+                self._admit(request)
+
+    def _overdue(self, request: _Request, of_address: int, of_host: int) -> None:
+        """Moves a request to a spare connection. The numbers are the responses that had arrived when it left."""
+        queue, host = request.queue, request.queue.host
+        if queue.responses == of_address:
+            self._silent[queue.place] = None
+        if host.responses == of_host:
+            self._silent[queue.place[0]] = None
+            host.usual.most = _TO_A_SILENT_HOST
+        while len(self._silent) > _KEPT_SILENT:
+            del self._silent[next(iter(self._silent))]
+        request.holds = queue.limit, self._total
+        self._release((host.usual, self._usual))
+
+    def _answered(self, queue: _Queue) -> None:
+        host = queue.host
+        queue.responses += 1
+        host.responses += 1
+        self._silent.pop(queue.place[0], None)
+        host.usual.most = self._to_a_host
+        self._admit_waiting((host.usual,))
+        if queue.place in self._silent:
+            del self._silent[queue.place]
+            for request in queue.requests:
+                if request.waits_for in (host.to_silent, self._to_silent):
+                    self._admit(request)
+
+    def _end(self, request: _Request, parties: bytes) -> None:
+        queue = request.queue
+        request.waits_for = None
+        if request.timer is not None:
+            request.timer.cancel()
+        del queue.requests[request]
+        queue.parties[parties] -= 1
+        if not queue.parties[parties]:
+            del queue.parties[parties]
+        if not queue.requests:
+            del self._queues[queue.place]
+            queue.host.addresses -= 1
+            if not queue.host.addresses:
+                del self._hosts[queue.place[0]]
+        self._release(request.holds)

@@ -1,4 +1,9 @@
-"""Looks up each host name once, and keeps its addresses until a request to it fails."""
+"""Looks up each host name once, and again after a request to it has failed.
+
+The name of a container disappears with the container, and a query for it can then block a thread for many seconds.
+Requests to living hosts must not wait for that. So there are many threads, and a host that is looked up again is called
+at its earlier addresses until the new result is there.
+"""
 
 import asyncio
 import ipaddress
@@ -8,11 +13,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 from aiohttp.abc import AbstractResolver, ResolveResult
 
-LOOKUPS_AT_ONCE = 4  # threads, so that a name without an answer does not delay the others
+LOOKUPS_AT_ONCE = 64  # threads, so that names without an answer do not delay the others; each starts when needed
 KEPT_NAMES = 1 << 16  # other parties choose the names
 LEAST_SECONDS = 1.0  # between two lookups of a name, if requests to it fail
 
-_Lookup = asyncio.Future[list[tuple[int, str]]]  # family and text of each address
+_Addresses = list[tuple[int, str]]  # family and text of each address
+_Lookup = asyncio.Future[_Addresses]
 
 
 class HostNames(AbstractResolver):
@@ -20,13 +26,18 @@ class HostNames(AbstractResolver):
 
     def __init__(self) -> None:
         self._lookups: dict[str, tuple[float, _Lookup]] = {}  # with the time of their start; the oldest first
+        self._earlier: dict[str, _Addresses] = {}  # the latest addresses of names that had to be looked up again
         self._threads = ThreadPoolExecutor(LOOKUPS_AT_ONCE, thread_name_prefix="p2p-labeldp-dns")
 
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC
     ) -> list[ResolveResult]:
         """Returns the addresses of ``host``. Raises ``OSError`` if it has none."""
-        found = await asyncio.shield(self._lookup(host))  # other requests wait for the same lookup
+        lookup = self._lookup(host)
+        if host in self._earlier and (not lookup.done() or _is_unanswered(lookup)):
+            found = self._earlier[host]
+        else:
+            found = await asyncio.shield(lookup)  # other requests wait for the same lookup
         flags = socket.AI_NUMERICHOST | socket.AI_NUMERICSERV
         return [
             ResolveResult(hostname=host, host=address, port=port, family=kind, proto=0, flags=flags)
@@ -42,11 +53,15 @@ class HostNames(AbstractResolver):
                 self._lookup(host)
 
     def forget(self, host: str) -> None:
-        """Drops the result for a host that did not answer. A new pod or container can have another address."""
+        """Makes the next request look up a host that did not answer. A new container can have another address."""
         if host in self._lookups:
             began, lookup = self._lookups[host]
             if lookup.done() and asyncio.get_running_loop().time() - began >= LEAST_SECONDS:
                 del self._lookups[host]
+                if lookup.exception() is None:
+                    self._earlier[host] = lookup.result()
+                elif not _is_unanswered(lookup):
+                    self._earlier.pop(host, None)
 
     async def close(self) -> None:
         """Drops the lookups that have not started."""
@@ -56,8 +71,9 @@ class HostNames(AbstractResolver):
         if host in self._lookups and (earlier := self._lookups[host][1]).done() and earlier.exception():
             self.forget(host)
         if host not in self._lookups:
-            if len(self._lookups) >= KEPT_NAMES:
-                del self._lookups[next(iter(self._lookups))]
+            for kept in (self._lookups, self._earlier):
+                while len(kept) >= KEPT_NAMES:
+                    del kept[next(iter(kept))]
             loop = asyncio.get_running_loop()
             lookup = loop.run_in_executor(self._threads, _addresses, host)
             lookup.add_done_callback(lambda done: done.cancelled() or done.exception())  # perhaps nobody waits for it
@@ -65,6 +81,12 @@ class HostNames(AbstractResolver):
         return self._lookups[host][1]
 
 
-def _addresses(host: str) -> list[tuple[int, str]]:
+def _is_unanswered(lookup: _Lookup) -> bool:
+    """Whether a finished lookup failed because the name server gave no answer, which says nothing about the host."""
+    error = lookup.exception()
+    return isinstance(error, socket.gaierror) and error.errno == socket.EAI_AGAIN
+
+
+def _addresses(host: str) -> _Addresses:
     found = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
     return [(family, str(address[0])) for family, _, _, _, address in found]
