@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import math
 import re
 from collections.abc import Callable
 from pathlib import Path
@@ -216,11 +217,13 @@ def _plan(
 
 def _note_losses(plan: Plan, chosen: Config) -> None:
     """Says if the round cannot do without one of its shards, and how to plan for peers that leave."""
-    share, mechanism = plan.largest / plan.peers, chosen.mechanism
-    if share > mechanism.tolerated_loss:
+    shards, needed, mechanism = len(plan.shards), plan.shards_needed, chosen.mechanism
+    if needed is None or shards < needed:
+        share = max(math.ceil(size / shards) / size for size in plan.cluster_sizes)
+        more_shards = "" if needed is None else f"use --shards {needed} or more, or "
         _note(
-            f"one shard holds {share:.0%} of the peers, and mechanism.tolerated_loss is {mechanism.tolerated_loss:g};"
-            " if a shard is away during the exchange, labels are spent without reports"
+            f"one shard holds up to {share:.0%} of a cluster, and mechanism.tolerated_loss is {plan.tolerated_loss:g},"
+            f" so losing a shard can spend labels without reports; {more_shards}raise the tolerated loss"
         )
     cluster = ["--cluster-size", str(plan.smallest_cluster), "--epsilon", f"{mechanism.target_epsilon or 1:g}"]
     _note(next_commands.formatted({"find the tolerated loss if peers leave": ["plan", *cluster, "--leaving", "0.1"]}))

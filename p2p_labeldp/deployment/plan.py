@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 import random
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network
@@ -15,11 +16,13 @@ from ipaddress import IPv4Network
 from msgspec.structs import replace
 
 from p2p_labeldp import config, experiment
+from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
+from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
-from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.errors import ConfigurationError, renaming_field
 from p2p_labeldp.experiment import config_checks, public_round
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.address import Address
@@ -62,6 +65,8 @@ class Plan:
         public_round: Text of the file that the learner gets in place of the configuration, with the clusters and
             without labels. None if the learner's image has all data that the configuration names.
         smallest_cluster: Number of members of the smallest cluster.
+        cluster_sizes: Number of members of each cluster. They are spread evenly over the shards.
+        tolerated_loss: Share of its members that a cluster may lose in this round.
     """
 
     settings: tuple[str, ...]
@@ -69,6 +74,8 @@ class Plan:
     shards: tuple[Shard, ...]
     public_round: str | None = None
     smallest_cluster: int = 0
+    cluster_sizes: tuple[int, ...] = ()
+    tolerated_loss: float = 0.0
 
     @property
     def peers(self) -> int:
@@ -84,6 +91,14 @@ class Plan:
     def largest(self) -> int:
         """Largest number of peers in one container."""
         return max(len(shard.peers) for shard in self.shards)
+
+    @property
+    def shards_needed(self) -> int | None:
+        """Smallest number of shards with which every cluster can lose one of them; None if no number is enough."""
+        spare = {size: size - holding_minimum(size, self.tolerated_loss) for size in self.cluster_sizes}
+        if not all(spare.values()):
+            return None
+        return max((math.ceil(size / members) for size, members in spare.items()), default=1)
 
     @property
     def shard_mib(self) -> int:
@@ -203,8 +218,15 @@ def make(
     learner_key = secure().to_hex()
     at_learner = Address(_id(learner_key), learner, LEARNER_PORT)
     keys = [secure().to_hex() for _ in range(peers)]
-    # Assigned in turn, so that the peers of a container do not form a cluster.
-    addresses = [Address(_id(key), hosts[i % len(hosts)], FIRST_PORT + i // len(hosts)) for i, key in enumerate(keys)]
+    # The peers are dealt to the shards in turn, one cluster after the other. So each shard gets the same number of a
+    # cluster's members, up to one. Clusters depend on features only, and the order within a cluster stays random.
+    with renaming_field({"features": "--examples"}):
+        clusters = Clustering.from_payload(parameters.clustering).assign([one.features for one in examples]).tolist()
+    dealt = sorted(range(peers), key=clusters.__getitem__)
+    addresses = {
+        i: Address(_id(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
+        for turn, i in enumerate(dealt)
+    }
     limits = _limits(chosen, len(parameters.classes))
 
     def member(i: int) -> Member:
@@ -217,7 +239,7 @@ def make(
             classes=list(parameters.classes),
             host=host,
             limits=limits,
-            peers=[member(i) for i in range(shard, peers, len(hosts))],
+            peers=[member(i) for i in dealt[shard :: len(hosts)]],
         )
         for shard, host in enumerate(hosts)
     )
@@ -229,6 +251,8 @@ def make(
         shards=shards,
         public_round=None if in_image else public_round.of(prepared).to_json(),
         smallest_cluster=least,
+        cluster_sizes=tuple(sorted(Counter(clusters).values())),
+        tolerated_loss=prepared.deployed_terms.tolerated_loss,
     )
 
 

@@ -322,7 +322,7 @@ def test_the_printed_commands_name_the_written_files_and_a_new_place_for_the_res
         ["verify", "my round-result-2"],
         ["predict", "my round-result-2", "my patients.csv"],
     ]
-    assert "one shard holds 50% of the peers" in err
+    assert re.search("one shard holds up to 5.% of a cluster", err)
     assert ("without --storage-class" in err) == (platform == "k8s")
     assert main(shlex.split(re.search(r" (plan .* --leaving .*)", err)[1])) == 0
 

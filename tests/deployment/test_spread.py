@@ -1,0 +1,84 @@
+"""Each cluster is spread evenly over the shards, so that a round can lose one of them."""
+
+import json
+import re
+
+import numpy as np
+import pytest
+
+from p2p_labeldp import experiment
+from p2p_labeldp.cli.app import main
+from p2p_labeldp.data.clustering import Clustering
+from p2p_labeldp.deployment import plan
+from p2p_labeldp.deployment.shard import ShardContent
+
+PEERS = 200
+SETTINGS = ["clusters.count=4", "mechanism.target_epsilon=none", "mechanism.flip_probability=0.1"]
+
+
+@pytest.fixture(scope="module")
+def prepared():
+    chosen = plan.configured("breast-cancer", peers=PEERS, settings=SETTINGS)
+    return experiment.prepare(chosen, engine="processes", seed=None)
+
+
+def planned(prepared, examples=None):
+    hosts = [f"host-{i}" for i in range(8)]
+    return plan.make(prepared.config, peers=PEERS, hosts=hosts, learner="l", examples=examples, settings=[], cores=1)
+
+
+def clusters_by_port(prepared, made):
+    """Returns the cluster of each peer, with one row for each shard."""
+    clustering = Clustering.from_payload(prepared.study.terms.clustering)
+    by_port = [sorted(shard.peers, key=lambda peer: peer.port) for shard in made.shards]
+    return np.array([clustering.assign([peer.example.features for peer in peers]) for peers in by_port])
+
+
+@pytest.mark.parametrize("own_examples", [False, True])
+def test_the_shards_have_the_same_number_of_each_clusters_members_up_to_one(prepared, own_examples):
+    rows = prepared.study.features[np.arange(PEERS) // 2]  # their clusters differ from those of the configured rows
+    examples = [ShardContent(features=row.tolist(), label=prepared.study.terms.classes[0]) for row in rows]
+    made = planned(prepared, examples if own_examples else None)
+    counts = np.array([np.bincount(row, minlength=len(prepared.sizes)) for row in clusters_by_port(prepared, made)])
+    assert len(made.cluster_sizes) > 1
+    assert tuple(sorted(counts.sum(axis=0))) == made.cluster_sizes
+    assert np.ptp(counts, axis=0).max() <= 1
+
+
+def test_the_place_of_an_example_is_random_and_does_not_depend_on_labels(prepared, monkeypatch):
+    def places(labels):
+        names = [prepared.study.terms.classes[label] for label in labels]
+        rows = prepared.study.features.tolist()
+        made = planned(prepared, [ShardContent(features=r, label=n) for r, n in zip(rows, names, strict=True)])
+        return [(shard.host, peer.port, peer.example.features) for shard in made.shards for peer in shard.peers]
+
+    labels = prepared.study.labels
+    assert places(labels) != places(labels)  # equal with a probability below 1/50!
+    monkeypatch.setattr(plan.random, "SystemRandom", lambda: plan.random.Random(0))
+    assert places(labels) == places(1 - labels) == places(0 * labels)
+
+
+def deploy(tmp_path, *arguments):
+    settings = [f"--set={setting}" for setting in (*SETTINGS, "clusters.count=1")]
+    return main(["deploy", "k8s", "breast-cancer", "--peers=25", "--out", str(tmp_path / "out"), *settings, *arguments])
+
+
+@pytest.mark.parametrize(
+    ("shards", "loss", "note"),
+    [
+        (4, 0.25, "up to 28% of a cluster.* is 0.25.*; use --shards 5 or more, or raise the tolerated loss"),
+        (5, 0.25, None),
+        (25, 0.03, "up to 4% of a cluster.* is 0.03.*; raise the tolerated loss"),
+    ],
+)
+def test_too_few_shards_for_the_tolerated_loss_are_named_in_one_line(tmp_path, capsys, shards, loss, note):
+    assert deploy(tmp_path, f"--shards={shards}", f"--set=mechanism.tolerated_loss={loss}") == 0
+    lines = [line for line in capsys.readouterr().err.splitlines() if "one shard holds" in line]
+    assert [bool(re.search(note, line)) for line in lines] == ([True] if note else [])
+
+
+def test_an_example_that_has_no_cluster_is_refused(tmp_path, capsys):
+    for i in range(25):
+        (tmp_path / f"{i}.json").write_text(json.dumps({"features": [1e200] * 30, "label": "benign"}))
+    assert deploy(tmp_path, "--examples", str(tmp_path)) == 2
+    assert "--examples: a value is" in capsys.readouterr().err
