@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import time
+from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -193,12 +194,24 @@ def _reasons(opened: OpenedManifest, policy: Policy, sizes: list[int]) -> list[s
         return [*reasons, objection]
     if parameters.minimum_size > MAX_CLUSTER_SIZE:
         return [*reasons, f"minimum size {parameters.minimum_size}: a roster has at most {MAX_CLUSTER_SIZE} members"]
-    for size in sizes or [parameters.minimum_size]:
+    for size in sizes or [_smallest_size(opened)]:
         if size < parameters.minimum_size:
             reasons.append(f"size {size}: the round needs at least {parameters.minimum_size} members")
         elif (objection := _objection_to_size(opened, policy, size)) is not None:
             reasons.append(f"size {size}: {objection}")
     return reasons
+
+
+def _smallest_size(opened: OpenedManifest) -> int:
+    """Returns the smallest size of a roster. A masked sum needs more members than it tolerates malicious ones."""
+    from p2p_labeldp.mechanisms.masked_counts import MAX_GROUP
+    from p2p_labeldp.protocol.summing.counts import mechanism_of
+
+    least, masking = opened.manifest.minimum_size, opened.manifest.masking
+    for size in range(least, MAX_GROUP + 1) if masking is not None and masking.colluders else ():
+        with suppress(ConfigurationError):
+            return mechanism_of(opened).group(size).for_peers().size
+    return least
 
 
 def _objection_to_size(opened: OpenedManifest, policy: Policy, size: int) -> str | None:
@@ -228,6 +241,7 @@ def _described(opened: OpenedManifest) -> dict[str, Any]:
             "mechanism": "masked_counts",
             "colluding_share": masking.colluding_share,
             "one_group": masking.one_group,
+            "colluders": masking.colluders,
         }
     return {
         "round": opened.round_id.hex(),

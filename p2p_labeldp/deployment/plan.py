@@ -23,7 +23,7 @@ from p2p_labeldp.data.clustering import Clustering
 from p2p_labeldp.data.datasets.bundled import SOURCES
 from p2p_labeldp.deployment.shard import Member, Shard, ShardContent, ShardLimits
 from p2p_labeldp.errors import ConfigurationError, renaming_field
-from p2p_labeldp.experiment import config_checks, public_round
+from p2p_labeldp.experiment import config_checks, public_round, tolerated_colluders
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 from p2p_labeldp.protocol.address import Address
 from p2p_labeldp.randomness import Secret, secure
@@ -227,7 +227,8 @@ def make(
         i: Address(_id(keys[i]), hosts[turn % len(hosts)], FIRST_PORT + turn // len(hosts))
         for turn, i in enumerate(dealt)
     }
-    limits = _limits(chosen, len(parameters.classes))
+    colluders = tolerated_colluders.for_known_peers(prepared)
+    limits = _limits(chosen, len(parameters.classes), colluders)
 
     def member(i: int) -> Member:
         contacts = [str(addresses[j]) for j in local.neighbours[i]]
@@ -244,9 +245,10 @@ def make(
         for shard, host in enumerate(hosts)
     )
     timing = _timing(prepared, start_seconds=START_SECONDS * len(hosts) / max(cores, 1.0))
+    fixed = (*timing, *[f"mechanism.colluders={colluders}"] * (colluders > 0))
     in_image = chosen.data.name in SOURCES and chosen.topology.path is None
     return Plan(
-        settings=(*settings, f"data.peers={peers}", *timing) if in_image else timing,
+        settings=(*settings, f"data.peers={peers}", *fixed) if in_image else fixed,
         learner_key=learner_key,
         shards=shards,
         public_round=None if in_image else public_round.of(prepared).to_json(),
@@ -278,17 +280,21 @@ def configured(configuration: str, *, peers: int, settings: Sequence[str]) -> Co
     return config.load(configuration, [*settings, f"data.peers={peers}"])
 
 
-def _limits(chosen: Config, num_classes: int) -> ShardLimits:
+def _limits(chosen: Config, num_classes: int, colluders: int) -> ShardLimits:
     """Returns the peers' limits: those of the policy, and otherwise the round's own epsilon.
 
-    A round with a fixed flip probability has no target, so its local epsilon is the limit.
+    A round with a fixed flip probability has no target, so its local epsilon is the limit. Masked counts tolerate a
+    number of ``colluders``, and the peers insist on it, so that a learner gains nothing by serving only a few of them.
     """
     policy, flip = chosen.policy, chosen.mechanism.flip_probability
     local = policy.local_epsilon
     if local is None and flip:
         local = math.ceil(local_epsilon(flip, num_classes) * 1e6) / 1e6  # another computer may round differently
+    epsilon = chosen.mechanism.target_epsilon if policy.epsilon is None else policy.epsilon
+    if colluders and policy.colluders is None:
+        policy = replace(policy, colluders=colluders, colluder_epsilon=epsilon)
     return ShardLimits(
-        max_epsilon=chosen.mechanism.target_epsilon if policy.epsilon is None else policy.epsilon,
+        max_epsilon=epsilon,
         max_local_epsilon=local,
         colluders=policy.colluders,
         max_colluder_epsilon=policy.colluder_epsilon,

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.events import Accepted, Event, SumEnded
-from p2p_labeldp.experiment import config_checks, deployed_result, preparation
+from p2p_labeldp.experiment import config_checks, deployed_result, preparation, tolerated_colluders
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.experiment.run_experiment import Run, save_run
@@ -75,6 +75,7 @@ async def lead(
     from p2p_labeldp.network import learner
 
     began, progress = time.monotonic() - prepared.seconds, progress or NoProgress()
+    prepared = tolerated_colluders.as_signed(prepared, learner.signed_manifest(setup))
     parameters, keys = prepared.deployed_terms, setup.keys
     opened_at: float | None = None
     resumed = learner.in_a_round(setup.store)
@@ -99,6 +100,8 @@ async def lead(
         what = "it resumes its interrupted round" if resumed else f"peers can join for {left:.0f} s"
         say(f"the learner is {address!s}; {what}")
         say(f"classes: {','.join(parameters.classes)}")
+        if parameters.masking is not None:
+            say(tolerated_colluders.announcement(parameters.masking, parameters.target_epsilon))
         if (quorum := parameters.quorum) and parameters.enrolment_key is None:
             say(f"joining can end with {quorum} peers, and anyone can be one of them; enrolments prevent that")
         if setup.announce is not None:

@@ -9,6 +9,9 @@ A *group* is a set of members whose noise shares are added up. Without ``one_gro
 all clusters are one, and each member adds a share to the counts of all clusters. Malicious peers choose their cluster
 by stating features, so together they could nearly fill a small cluster. In one group they remain a small share.
 
+The learner decides who is in a group, so a share of the group is a number that it can make small. ``colluders`` is a
+lower limit for this number, which holds for a group of any size.
+
 ``release`` computes the sums directly, because the masks do not change them. ``protocol.summing`` has the protocol.
 """
 
@@ -24,7 +27,7 @@ from typing import Any, ClassVar
 import numpy as np
 import numpy.typing as npt
 
-from p2p_labeldp.errors import ConfigurationError, check_number
+from p2p_labeldp.errors import ConfigurationError, check_integer, check_number
 from p2p_labeldp.mechanisms import discrete_laplace
 from p2p_labeldp.mechanisms.interface import Labels, Released, members_of, summary_of
 from p2p_labeldp.mechanisms.kinds import Kind
@@ -50,6 +53,7 @@ class Group:
         size: Number of members, s.
         tolerated_loss: Share of members that may be missing from the sum, at least 0 and below 1.
         colluding_share: Share of members that may be malicious and work with the learner, at least 0 and below 1.
+        least_colluders: Number of members that may be malicious even if the share gives fewer.
 
     Raises:
         ConfigurationError: No honest member is certain to be in the sum.
@@ -58,15 +62,19 @@ class Group:
     size: int
     tolerated_loss: float = LOSS
     colluding_share: float = COLLUDING
+    least_colluders: int = 0
 
     def __post_init__(self) -> None:
         check_number(self.tolerated_loss, "tolerated_loss", least=0, below=1)
         check_number(self.colluding_share, "colluding_share", least=0, below=1)
+        check_integer(self.least_colluders, "colluders", least=0)
         if self.honest < 1:
+            by_share = self.least_colluders < self.minimum
+            given, what = (self.colluding_share, "share") if by_share else (self.least_colluders, "number")
             raise ConfigurationError(
-                f"{self.colluding_share:g} given: a sum can include as few as {self.minimum} of {self.size} members, "
-                f"and {self.colluders} of them may be malicious; choose a smaller share or larger clusters",
-                field="colluding_share",
+                f"{given:g} given: a sum can include as few as {self.minimum} of {self.size} members, "
+                f"and {self.colluders} of them may be malicious; choose a smaller {what} or larger clusters",
+                field="colluding_share" if by_share else "colluders",
             )
 
     @property
@@ -76,8 +84,8 @@ class Group:
 
     @property
     def colluders(self) -> int:
-        """Largest number of malicious members that the noise allows for: ceil(colluding_share * size)."""
-        return math.ceil(_exact(self.colluding_share) * self.size)
+        """Largest number of malicious members that the noise allows for: their share, or ``least_colluders``."""
+        return max(colluders_among(self.size, self.colluding_share), self.least_colluders)
 
     @property
     def honest(self) -> int:
@@ -116,6 +124,7 @@ class MaskedCounts:
         tolerated_loss: Share of a group's members that may be missing from the sum.
         colluding_share: Share of a group's members that may be malicious and work with the learner.
         one_group: Whether all peers compute one masked sum, instead of one per cluster. None: up to 512 peers do.
+        colluders: Number of members of any group that may be malicious, even if the share gives fewer.
     """
 
     num_classes: int
@@ -123,6 +132,7 @@ class MaskedCounts:
     tolerated_loss: float = LOSS
     colluding_share: float = COLLUDING
     one_group: bool | None = None
+    colluders: int = 0
     needs_curator: ClassVar[bool] = False  # no party sees a label or a count without noise
 
     def __post_init__(self) -> None:
@@ -141,6 +151,7 @@ class MaskedCounts:
         tolerated_loss: float = LOSS,
         colluding_share: float = COLLUDING,
         one_group: bool | None = None,
+        colluders: int | None = None,
     ) -> MaskedCounts:
         """Returns the mechanism for a given epsilon: scale 2/epsilon, or 1/epsilon with two classes."""
         counts = 1 if check_classes(num_classes) == 2 else 2
@@ -150,6 +161,7 @@ class MaskedCounts:
             tolerated_loss=tolerated_loss,
             colluding_share=colluding_share,
             one_group=one_group,
+            colluders=colluders or 0,
         )
 
     @property
@@ -173,7 +185,7 @@ class MaskedCounts:
 
     def group(self, size: int) -> Group:
         """Returns the thresholds for a group of ``size`` members."""
-        return Group(size, self.tolerated_loss, self.colluding_share)
+        return Group(size, self.tolerated_loss, self.colluding_share, self.colluders)
 
     def groups(self, sizes: Sequence[int]) -> dict[int, Group]:
         """Returns the group of each cluster that has members.
@@ -284,7 +296,13 @@ class MaskedCounts:
             noise_scale=float(self.noise_scale),
             tolerated_loss=self.tolerated_loss,
             colluding_share=self.colluding_share,
+            **({"colluders": self.colluders} if self.colluders else {}),
         )
+
+
+def colluders_among(members: int, share: float) -> int:
+    """Returns the number of malicious members that a share stands for: ceil(share * members)."""
+    return math.ceil(_exact(share) * members)
 
 
 def drawn_labels(counts: Sequence[int], *, size: int, cluster: int) -> list[int]:
@@ -318,14 +336,14 @@ KIND = Kind(
     key="masked_counts",
     name="masked counts",
     trusted="nobody",
-    against="the learner with 5 % of the peers",
+    against="the learner with 5 % of a group",
     releases="noisy label counts of clusters",
     create=MaskedCounts.calibrated,
-    settings=("tolerated_loss", "colluding_share", "one_group"),
+    settings=("tolerated_loss", "colluding_share", "one_group", "colluders"),
     explanation="Each participant adds random noise to its own label. Participants with similar features add up these"
     " values in such a way that only the sum becomes known: about how many of them have each label. The learner trains"
     " a model on these numbers.",
-    fits="at most 5 % of the peers help the learner, none falsifies sums, and real peers take part",
+    fits="at most 5 % of a group help the learner, none falsifies sums, and real peers take part",
     by_peers=True,
     masked=True,
     order=20,

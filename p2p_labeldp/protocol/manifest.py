@@ -50,11 +50,15 @@ class Deadlines(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields
             )
 
 
-class Masking(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Parameters of a round of masked counts; ``mechanisms.masked_counts`` explains them."""
+class Masking(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
+    """Parameters of a round of masked counts; ``mechanisms.masked_counts`` explains them.
+
+    ``colluders`` is left out of the encoding if it is 0, because peers of 0.2.0 refuse a manifest that has it.
+    """
 
     colluding_share: Annotated[float, Meta(ge=0, lt=1)]
     one_group: bool
+    colluders: Annotated[int, Meta(ge=0)] = 0
 
 
 class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -79,6 +79,23 @@ def test_peers_accept_the_deployed_round_and_refuse_one_with_less_noise(deployed
         assert main(["manifest", "check", file, "--learner", keys_of(key)[1], "--size", "40", *limits]) == status
 
 
+@pytest.mark.parametrize(
+    ("settings", "colluders"),
+    [
+        ([], 5),
+        (["mechanism.colluders=9"], 9),
+        (["mechanism.one_group=false", "clusters.count=1"], 5),
+        (["mechanism.colluders=0"], None),
+    ],
+)
+def test_peers_of_masked_counts_insist_on_the_number_that_their_learner_signs(deployed, settings, colluders):
+    given = [f"--set={one}" for one in ("mechanism.kind=masked_counts", "clusters.count=2", *settings)]
+    out = deployed("compose", "breast-cancer", "--peers", "100", "--shards", "1", *given)
+    limits = read(str(out / "secrets/shard-0.json")).limits
+    assert (limits.colluders, limits.max_colluder_epsilon) == (colluders, colluders and 1.0)
+    assert f"mechanism.colluders={colluders or 0}" in " ".join(learner_of(out)[0])
+
+
 def test_contacts_have_the_addresses_at_which_peers_listen(deployed):
     shards = [read(str(file)) for file in (deployed("compose") / "secrets").glob("shard-*.json")]
     addresses = {(shard.host, peer.port) for shard in shards for peer in shard.peers}

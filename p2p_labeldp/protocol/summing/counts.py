@@ -23,6 +23,7 @@ def mechanism_of(opened: OpenedManifest) -> MaskedCounts:
         tolerated_loss=manifest.tolerated_loss,
         colluding_share=manifest.masking.colluding_share,
         one_group=manifest.masking.one_group,
+        colluders=manifest.masking.colluders,
     )
 
 

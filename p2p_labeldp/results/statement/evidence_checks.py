@@ -119,6 +119,8 @@ def _open_manifest(statement: Statement, envelope: bytes) -> OpenedManifest:
         raise Refused("the manifest and the statement differ in mechanism or colluding_share")
     if parameters.masking is not None and mechanism.one_group not in (None, parameters.masking.one_group):
         raise Refused(f"the manifest's one_group is {parameters.masking.one_group}, which differs from the statement")
+    if parameters.masking is not None and parameters.masking.colluders != (mechanism.colluders or 0):
+        raise Refused(f"the manifest's colluders is {parameters.masking.colluders}, which differs from the statement")
     if len(parameters.classes) != statement.num_classes:
         raise Refused(f"the manifest has {len(parameters.classes)} classes, not {statement.num_classes}")
     if parameters.study != (statement.engine is not Engine.DEPLOYMENT):

@@ -1,0 +1,90 @@
+"""Chooses how many malicious members a deployed round of masked counts tolerates, whichever peers are in a roster.
+
+``mechanism.colluding_share`` is a share of a roster, and the learner decides who is in that roster. If it serves only
+20 of 455 peers, 5 % are one member, so two malicious peers can uncover another member's value. A deployed round
+therefore states a number too, which follows from all peers that are expected. A peer can demand this number with
+``--colluders``, and so refuses a learner that signs a smaller one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from p2p_labeldp.mechanisms.masked_counts import MaskedCounts, colluders_among
+
+if TYPE_CHECKING:
+    from p2p_labeldp.experiment.preparation import PreparedRun
+    from p2p_labeldp.protocol.manifest import Manifest, Masking
+
+
+def deployed_masking(prepared: PreparedRun) -> Masking | None:
+    """Returns the parameters of masked counts for a learner that expects ``exchange.quorum`` peers; None without masks.
+
+    The rows of the public data say nothing about the number of peers. If each cluster is a group, the learner does not
+    know the groups' sizes either, and only a configured number counts.
+    """
+    masking, mechanism, config = prepared.study.terms.masking, prepared.mechanism, prepared.config
+    if masking is None:
+        return None
+    assert isinstance(mechanism, MaskedCounts)
+    peers, share = config.exchange.quorum or 0, masking.colluding_share
+    masking = msgspec.structs.replace(masking, one_group=mechanism.is_one_group(peers))
+    if config.mechanism.colluders is not None or not masking.one_group:
+        return masking
+    colluders = colluders_among(peers, share)
+    if colluders <= colluders_among(prepared.study.terms.minimum_size, share):
+        return masking  # every roster tolerates so many anyway, and peers of 0.2.0 could not read the number
+    return msgspec.structs.replace(masking, colluders=colluders)
+
+
+def as_signed(prepared: PreparedRun, signed: Manifest | None) -> PreparedRun:
+    """Returns the round with the number of its manifest in the configuration, so that its guarantees use this number.
+
+    ``signed`` is the manifest if the round is already proposed or begun. Its number is kept, because version 0.2.0
+    signed none, and such a round must be able to finish.
+    """
+    planned, mechanism = deployed_masking(prepared), prepared.mechanism
+    if planned is None or prepared.config.mechanism.colluders is not None:
+        return prepared
+    colluders = (planned if signed is None or signed.masking is None else signed.masking).colluders
+    if not (colluders or planned.colluders):
+        return prepared
+    assert isinstance(mechanism, MaskedCounts)
+    section = msgspec.structs.replace(prepared.config.mechanism, colluders=colluders)
+    terms = msgspec.structs.replace(prepared.study.terms, masking=msgspec.structs.replace(planned, colluders=colluders))
+    return replace(
+        prepared,
+        config=msgspec.structs.replace(prepared.config, mechanism=section),
+        mechanism=replace(mechanism, colluders=colluders),
+        study=replace(prepared.study, terms=terms),
+    )
+
+
+def for_known_peers(prepared: PreparedRun) -> int:
+    """Returns the number for a round whose peers are the prepared rows, as in ``deploy``; 0 without masked counts.
+
+    If each cluster is a group, it is that of the smallest cluster, because the number holds for all groups.
+    """
+    mechanism, sizes = prepared.mechanism, prepared.sizes
+    if not isinstance(mechanism, MaskedCounts):
+        return 0
+    if prepared.config.mechanism.colluders is not None:
+        return prepared.config.mechanism.colluders
+    members = sizes.sum() if mechanism.is_one_group(prepared.study.terms.quorum) else sizes.min()
+    return colluders_among(int(members), mechanism.colluding_share)
+
+
+def announcement(masking: Masking, epsilon: float | None) -> str:
+    """Returns the line with which a learner says how many malicious members its round tolerates."""
+    if not masking.colluders:
+        return (
+            f"the noise allows for a share of {masking.colluding_share:g} of malicious members among those who come;"
+            " mechanism.colluders sets a number that does not depend on who comes"
+        )
+    return (
+        f"the noise allows for {masking.colluders} malicious member{'s' * (masking.colluders > 1)} in a group; peers"
+        f" can insist on this with --colluders {masking.colluders} --max-colluder-epsilon {epsilon}"
+    )
