@@ -23,7 +23,7 @@ itself. With both, the output also has the sigma that the target needs.
 a number that no peer exceeds with probability 1 - 1e-6, or that --budget allows.
 
 `reconstruction` bounds the probability that the learner guesses the direction of that peer's update to within --alpha,
-if it knew nothing about the direction before.
+if all directions are equally likely. Those of real updates are not, so this is no guarantee for a real run.
 
 Reports with a norm above --projection are shrunk to it before they are added. The default is the largest norm that the
 mechanism can output, so none is shrunk. With a smaller one, the output states the share of reports that are shrunk.
@@ -36,7 +36,11 @@ Examples:
     p2p-labeldp account federated --population 1000 --sampling 0.1 --rounds 200 --dimension 500 \\
         --epsilon-direction 50 --epsilon-magnitude 10 --epsilon 1.76 --delta 1e-9 --sigma 0.01 --json
 """
-_ADVERSARIES = {"central epsilon": "anyone who sees the models, but not the learner", "local epsilon": EVERYONE}
+_ADVERSARIES = {
+    "central epsilon": "anyone who sees the models, but not the learner",
+    "local epsilon": EVERYONE,
+    "reconstruction success": "a guess of a uniform direction; no guarantee for real updates",
+}
 
 
 def command(

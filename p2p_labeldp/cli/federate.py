@@ -30,9 +30,10 @@ them up, divides by the expected number of updates, adds Gaussian noise and chan
 By default each peer is a process. The other engines run the same rounds in memory or as arrays; the same seed gives the
 same model.
 
-The output has the model's accuracy and three guarantees: `central` holds against an adversary that sees the models,
-`local` against the learner, which sees the updates, and `reconstruction` bounds how well an update can be guessed. The
-section `updates` of the configuration has the settings; without it, the defaults apply.
+The output has the model's accuracy and two guarantees: `central` holds against an adversary that sees the models, and
+`local` against the learner, which sees the updates. The value `reconstruction` of --json is no guarantee of the run: it
+assumes that all directions of an update are equally likely. The section `updates` of the configuration has the
+settings; without it, the defaults apply.
 
 With updates.masked the peers add the noise themselves, under masks. The learner then sees only noisy sums,
 and `central` holds against it too. This needs the virtual or the population engine.
@@ -122,11 +123,11 @@ def watching(file: IO[str], *, rounds: int) -> Iterator[Callable[[Event], None]]
 
 
 def told(done: FederatedResult, *, title: str) -> list[str]:
-    """Formats a training result as lines: accuracy, and the central, local and reconstruction bounds, rounded up."""
-    from p2p_labeldp.reports.rounding import digits_up, places_up
+    """Formats a training result as lines: accuracy, and the central and local guarantees, rounded up."""
+    from p2p_labeldp.reports.rounding import places_up
     from p2p_labeldp.reports.terminal.answers import small
 
-    accuracy, central, local, guess = done.accuracy, done.central, done.local, done.reconstruction
+    accuracy, central, local = done.accuracy, done.central, done.local
     noise = f"noise sigma {central.sigma:.4g}"
     if central.reduced:
         noise += f", reduced: epsilon {central.target_epsilon:g} takes {central.honest_sigma:.4g}"
@@ -138,15 +139,11 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
     if done.masks is not None:
         with_all = places_up(done.masks.epsilon_with_all)
         rows["local"] = f"epsilon {with_all} {at_delta}, against the learner and any number of malicious peers"
-    if local is not None and guess is not None:
+    if local is not None:
         budget = "no budget" if local.budget is None else f"budget {local.budget:g}"
         rows["local"] = (
             f"epsilon {places_up(local.epsilon)} at delta 0, against the learner: at most {local.participations}"
             f" reports of a peer at {local.epsilon_report:g} ({budget})"
-        )
-        rows["reconstruction"] = (
-            f"probability at most {digits_up(guess.success)} to guess a peer's direction within"
-            f" {guess.breach_distance:g}; {digits_up(guess.prior)} without its reports"
         )
     messages = "" if done.messages is None else f"; {done.messages:,} messages"
     size = "" if done.bytes is None else f", {done.bytes / 1e6:,.1f} MB"
@@ -157,7 +154,7 @@ def told(done: FederatedResult, *, title: str) -> list[str]:
         f"{STUDY} (seed {done.seed} determines every update)",
         "",
         "the guarantee without a seed",
-        *(f"{name:<16}{text}" for name, text in rows.items()),
+        *(f"{name:<10}{text}" for name, text in rows.items()),
         "",
         f"{done.model.replace('_', ' ')} with {done.dimension} parameters, digest {done.parameters_digest[:16]}",
         f"{title}: {done.peers} peers, {done.rounds} rounds of about {sum(done.cohorts) / max(1, done.rounds):.1f}"

@@ -28,9 +28,8 @@ class Updates(Section, frozen=True, kw_only=True):
     gain."""
 
     epsilon_direction: Annotated[float, Real(at_least=1e-6, at_most=1e5)] = 4.0
-    """Epsilon of a report's direction, 1e-6 to 1e5. Default 4: with 31 parameters, even three reports hide the
-    direction from an adversary that did not almost know it before. Models with d parameters need about d/8 to learn
-    well from few peers."""
+    """Epsilon of a report's direction, 1e-6 to 1e5. Default 4, for the 31 parameters of the default data. Models with
+    d parameters need about d/8 to learn well from few peers."""
 
     epsilon_magnitude: Annotated[float, Real(at_least=1e-6, at_most=1e5)] = 2.0
     """Epsilon of a report's norm, 1e-6 to 1e5. Default 2."""
@@ -73,7 +72,8 @@ class Updates(Section, frozen=True, kw_only=True):
 
     breach_distance: Annotated[float, Real(above=0, at_most=2)] = 0.5
     """Distance from the direction of a peer's update up to which a guess counts as a reconstruction, above 0 and at
-    most 2. Default 0.5, an angle of 29 degrees."""
+    most 2. Default 0.5, an angle of 29 degrees. It affects only the value ``reconstruction`` of the JSON result, which
+    is no guarantee of the run."""
 
     round_seconds: Annotated[float | None, Real(above=0, at_most=1e6)] = None
     """Longest time that a round waits for missing peers, in seconds, above 0. Default: chosen from the number of

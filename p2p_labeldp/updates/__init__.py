@@ -3,7 +3,7 @@
 - ``experiment``: runs everything from configuration to result
 - ``mechanisms``: privatise a peer's update; average the reports of a round
 - ``models``: models that are trained, and a peer's update
-- ``accounting``, ``guarantees``: upper bounds, and the three guarantees of a run
+- ``accounting``, ``guarantees``: upper bounds, and the guarantees of a run
 - ``masking``: noise and guarantees of updates under masks
 - ``reconstruction_attack``: adversaries that reconstruct updates
 - ``protocol``: messages and state machines of learner and peers

@@ -1,7 +1,7 @@
 """Runs private federated learning from configuration to result.
 
 The number of peers, the initial model and the held-out rows are public. The mean and standard deviation of these rows
-standardise the features. A peer's features and label are both protected. ``guarantees`` computes three guarantees, each
+standardise the features. A peer's features and label are both protected. ``guarantees`` computes two guarantees, each
 against its own adversary.
 """
 

@@ -1,4 +1,4 @@
-"""Computes the central, local and reconstruction guarantees of a run from its noise and participations."""
+"""Computes the central and local guarantees of a run from its noise and participations."""
 
 import math
 
@@ -25,7 +25,7 @@ def central(planned: Rounds, noise: SideBySide, *, chosen: Updates) -> Central:
 
 
 def of_peers(mechanism: Separated, model: TrainedModel, *, peers: int, chosen: Updates) -> tuple[Local, Reconstruction]:
-    """Returns the local and reconstruction guarantees of the peer that reported most often."""
+    """Returns the local guarantee of the peer that reported most often, and the bound for a uniform direction."""
     counts = model.participations.values()
     ledger = PeerLedger(epsilon=mechanism.epsilon, participations=max(counts, default=0), budget=chosen.budget)
     log_prior = log_sphere_prior(dimension=mechanism.dimension, alpha=chosen.breach_distance)

@@ -1,4 +1,4 @@
-"""Result of a run: accuracy, and the central, local and reconstruction guarantees.
+"""Result of a run: accuracy, and the central and local guarantees.
 
 Scripts use the names of the fields. In JSON, infinity is the string ``"inf"``.
 """
@@ -59,7 +59,10 @@ class Local(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Reconstruction(msgspec.Struct, frozen=True, kw_only=True):
-    """Bound on guessing the direction of an update from all reports of the peer that reported most often."""
+    """Bound on guessing a uniformly distributed direction from as many reports as the most frequent peer sent.
+
+    It is no guarantee of the run. Updates of real data point in few directions, and can be guessed far more often.
+    """
 
     breach_distance: float
     """Largest distance of a successful guess."""
@@ -71,6 +74,8 @@ class Reconstruction(msgspec.Struct, frozen=True, kw_only=True):
     """Epsilon of one report."""
     participations: int
     """Number of reports."""
+    note: str = "no guarantee of this run: it assumes uniform directions, which real updates do not have"
+    """Warning for readers of the JSON."""
 
 
 class Masks(msgspec.Struct, frozen=True, kw_only=True):
@@ -113,7 +118,7 @@ class FederatedResult(msgspec.Struct, frozen=True, kw_only=True):
     local: Local | None
     """Local guarantee; null under masks, where the learner sees no single update."""
     reconstruction: Reconstruction | None
-    """Reconstruction guarantee; null under masks."""
+    """Bound for uniform directions, which is no guarantee of this run; null under masks."""
     parameters_digest: str
     """SHA-256 of the trained model's doubles. The same seed gives the same digest on every engine."""
     seconds: float

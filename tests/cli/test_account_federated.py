@@ -53,10 +53,11 @@ def test_projection_that_shrinks_reports_causes_a_warning(capsys):
     assert call(capsys, "--sigma", 1, "--projection", safe, "--json")[2] == ""
 
 
-def test_table_names_all_three_guarantees(capsys):
+def test_table_names_two_guarantees_and_the_assumption_of_reconstruction(capsys):
     out = call(capsys, "--sigma", 1)[1]
     for name in ("central epsilon", "local epsilon", "reconstruction success"):
         assert f"\n{name} " in out
+    assert "no guarantee for real updates" in out
 
 
 @pytest.mark.parametrize(

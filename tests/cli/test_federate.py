@@ -1,4 +1,4 @@
-"""``federate`` prints accuracy and three guarantees, as text or JSON, on every engine."""
+"""``federate`` prints accuracy and two guarantees, as text or JSON, on every engine."""
 
 import io
 import json
@@ -36,6 +36,7 @@ def test_stdout_has_only_the_json_object_with_accuracy_and_three_guarantees(caps
     assert said["central"]["epsilon"] <= said["central"]["target_epsilon"] == 2.0
     assert said["local"]["epsilon"] == 6.0 * said["local"]["participations"]
     assert 0 < said["reconstruction"]["success"] < 1
+    assert said["reconstruction"]["note"].startswith("no guarantee of this run")
 
 
 @pytest.mark.processes
@@ -48,12 +49,14 @@ def test_processes_give_the_same_model_and_guarantees(capsys):
     assert real["bytes"] > 0
 
 
-def test_text_names_the_three_guarantees_and_the_seed(capsys):
+def test_text_names_the_two_guarantees_and_the_seed(capsys):
     out, err = call(capsys)
     assert out.startswith("The model's accuracy is 0.")
     assert out.splitlines()[1] == SEEDED
-    for name in ("central ", "local ", "reconstruction "):
+    for name in ("central ", "local "):
         assert f"\n{name}" in out
+    assert "reconstruction" not in out
+    assert "guess" not in out
     assert "at most 3 reports of a peer at 6 (budget 18)" in out
     assert err == "20 peers, 4 rounds of about 10 each, on the population engine\n"
 
