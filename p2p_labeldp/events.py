@@ -400,6 +400,12 @@ def decode(line: bytes) -> AnyFact:
         raise ConfigurationError(f"a line is not a valid event: {exc}", field="facts.jsonl") from exc
 
 
+def members_in(bitmap: bytes, members: Iterable[Name]) -> list[Name]:
+    """Returns those of a roster's members that a bitmap marks."""
+    flags = int.from_bytes(bitmap, "little")
+    return [member for place, member in enumerate(members) if flags >> place & 1]
+
+
 def transcript(facts: Iterable[Event]) -> list[bytes]:
     """Returns the requests, answers, accepted reports and outcomes, sorted and without times. Two rounds are the same
     if these are equal."""

@@ -116,6 +116,8 @@ class Simulated(Tabular):
                 f"epsilon {places_up(self.epsilon)} at"
                 f" delta {digits_up(self.delta)} against the learner, {places_up(self.local_epsilon)} with all members"
             )
+        if (rule := summary.rule(self.result)) is not None:
+            text += f"\n{rule}"
         if self.result.claim:
             text += f"\nEpsilon is {self.result.claim}."
         if self.result.seed is not None:

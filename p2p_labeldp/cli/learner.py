@@ -28,6 +28,9 @@ The reports are encrypted with a key that exists only for this round. With --man
 that manifest instead of a new one, and reads the round's key from FILE.round-key, which it then deletes. `manifest
 create` writes both files; it needs the same configuration and key.
 
+While it waits, the learner prints a line when the round has moved on, and at least every 15 seconds. The result says
+which members fell silent, which clusters were lost and what would have saved them, and how many labels may be spent.
+
 With --key the learner saves its round in a state file. After a crash, start the same command again: the round goes on,
 and no report that has a receipt is lost. SIGTERM ends the round early; its result is marked as not complete.
 With --exit-status the same command continues instead, and a round without reports gives 3, or 4 if labels are spent.

@@ -14,6 +14,7 @@ from p2p_labeldp.engines.interface import EngineResult
 from p2p_labeldp.events import Ended, Held, Listed, Name, Reason, Tallied
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
+from p2p_labeldp.results import turnout
 from p2p_labeldp.results.result import ConditionsResult
 
 
@@ -41,6 +42,14 @@ def effects(prepared: PreparedRun, played: EngineResult) -> ConditionsResult | N
 
 def _needed(prepared: PreparedRun, played: EngineResult, lost: list[int], left: set[Name]) -> float | None:
     """Returns the smallest tolerated loss that would have saved all ``lost`` clusters, or None if there is none."""
+    if any(roster.adversary is not None for roster in played.collected.rosters):
+        causes = {cluster.id: cluster for cluster in turnout.of_events(played.facts).lost_clusters}
+        return turnout.tolerated_loss_for_all(causes[one] for one in lost) if causes.keys() >= set(lost) else None
+    return _needed_without_pool(prepared, played, lost, left)
+
+
+def _needed_without_pool(prepared: PreparedRun, played: EngineResult, lost: list[int], left: set[Name]) -> float | None:
+    """Does the same for masked sums and the rule of 0.2.0, where only the events of the peers show what was missing."""
     from p2p_labeldp.accounting import leaving  # imports scipy.stats, which takes half a second
 
     parameters, mechanism = prepared.study.terms, prepared.mechanism

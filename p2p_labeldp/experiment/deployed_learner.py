@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Any
 
 from p2p_labeldp.config import Config
 from p2p_labeldp.crypto.keys import Keys
-from p2p_labeldp.events import Accepted, Event, SumEnded
+from p2p_labeldp.events import Event, SumEnded
 from p2p_labeldp.experiment import config_checks, deployed_result, preparation, tolerated_colluders
+from p2p_labeldp.experiment.learner_status import LearnerStatus
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.experiment.public_round import PublicRound
 from p2p_labeldp.experiment.run_experiment import Run, save_run
@@ -61,7 +62,7 @@ async def lead(
 
     Args:
         prepared: Parameters of the round.
-        setup: The learner's keys, address and state file. If it has a ``sink``, events go there instead of to ``say``.
+        setup: The learner's keys, address and state file. If it has a ``sink``, events go there.
             Afterwards the caller must erase the round from the state file.
         stopped: Ends the round early when it is set.
         say: Receives lines of progress.
@@ -84,16 +85,19 @@ async def lead(
     if setup.proposal is not None and not resumed:
         opened_at = learner.check_proposal(setup.proposal, terms=parameters, keys=keys).opened  # before it listens
     events: list[Event] = []
+    status = LearnerStatus(parameters.deadlines, say, setup.watcher)
+
+    def remember(event: Event) -> None:
+        events.append(event)
+        status.hear(event)
 
     def on_event(event: Event) -> None:
-        events.append(event)
+        remember(event)
         progress.happened(event)
         if setup.sink is not None:
             setup.sink(event)
-        elif isinstance(event, Accepted):
-            say(f"{event.at:6.1f} s  accepted a report for cluster {event.cluster}")
         elif isinstance(event, SumEnded) and event.failure is not None:
-            say(f"{event.at:6.1f} s  group {event.group} has no sum: {event.failure}")
+            say(f"{event.at:4.0f} s  group {event.group} has no sum: {event.failure}")
 
     def announce(address: Address) -> None:
         left = parameters.deadlines.join - (0.0 if opened_at is None else time.time() - opened_at)
@@ -114,8 +118,13 @@ async def lead(
         peers=0, clusters=len(prepared.sizes), engine="processes", pace=replace(prepared.pace, clock="real")
     )
     linger = learner.LINGER_SECONDS if setup.linger is None else setup.linger
-    listening = replace(setup, sink=on_event, announce=announce, retold=events.append, linger=linger)
-    collected = await learner.run_learner(planned, listening, stopped)
+    listening = replace(setup, sink=on_event, announce=announce, retold=remember, linger=linger, watcher=status)
+    following = asyncio.create_task(status.follow())
+    try:
+        collected = await learner.run_learner(planned, listening, stopped)
+    finally:
+        following.cancel()
+    say(f"the round is over; reports: {len(collected.reports):,}; training and computing the guarantee")
     progress.learning()
     done = await asyncio.to_thread(deployed_result.trained, prepared, collected, events, keys, began)
     if out is not None and setup.store is not None:

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Any
 from p2p_labeldp.config import Config, config_hash
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.data.user_tables import TableReading
-from p2p_labeldp.events import Event, Outcome, Traffic
+from p2p_labeldp.events import Event, Traffic
 from p2p_labeldp.experiment import run_round, training
 from p2p_labeldp.experiment.guarantees import guarantees_of
-from p2p_labeldp.experiment.preparation import PreparedRun
+from p2p_labeldp.experiment.preparation import PreparedRun, minimum_size
 from p2p_labeldp.experiment.public_round import reading_of
 from p2p_labeldp.experiment.run_experiment import Run, versions
 from p2p_labeldp.protocol.round_outcome import Collected
-from p2p_labeldp.results import adversaries, round_guarantees
+from p2p_labeldp.results import adversaries, round_guarantees, turnout
 from p2p_labeldp.results.result import Accuracy, Result
 from p2p_labeldp.results.statement import Engine, StatementInputs
 
@@ -34,6 +34,7 @@ def trained(prepared: PreparedRun, collected: Collected, events: Sequence[Event]
     result = _result(
         prepared.config,
         collected,
+        events,
         **guarantees_of(prepared, collected.rosters, collected.counted),
         accuracy=training.accuracy_of(prepared, model),
         seconds={"total": time.monotonic() - began},
@@ -73,8 +74,10 @@ def learn_from_sites(
     result = _result(
         settings,
         collected,
+        events,
         clusters=clusters,
         views=adversaries.among_sites(views, relay=relay),
+        rule=adversaries.stated_rule(clusters, settings),
         accuracy=Accuracy(private=None, non_private=None, majority=None),
         seconds={"total": max(event.at for event in events)},
         messages=sent.messages_sent,
@@ -86,13 +89,18 @@ def learn_from_sites(
     return Run(result=result, facts=events, noisy=noisy, config=settings, basis=basis, model=model, reading=reading)
 
 
-def _result(config: Config, collected: Collected, **fields: Any) -> Result:
-    """Returns a result with these further fields. The learner knows who reported, but not why others did not."""
-    members, reports = sum(roster.size for roster in collected.rosters), len(collected.reports)
-    counts = {Outcome.REPORTED.value: reports, Outcome.UNREACHABLE.value: members - reports}
-    outcomes = {name: count for name, count in counts.items() if count}
+def _result(config: Config, collected: Collected, events: Sequence[Event], **fields: Any) -> Result:
+    """Returns a result with these further fields. Its outcomes are those that the learner's own events show."""
+    found = turnout.of_events(events, complete=collected.complete, minimum_size=minimum_size(config))
+    members = sum(roster.size for roster in collected.rosters)
     return Result(
-        peers=members, outcomes=outcomes, config_hash=config_hash(config), seed=None, versions=versions(), **fields
+        peers=members,
+        outcomes=found.outcomes,
+        turnout=found,
+        config_hash=config_hash(config),
+        seed=None,
+        versions=versions(),
+        **fields,
     )
 
 

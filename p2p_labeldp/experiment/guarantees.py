@@ -8,7 +8,7 @@ from p2p_labeldp.events import Counted
 from p2p_labeldp.experiment.preparation import PreparedRun
 from p2p_labeldp.mechanisms.masked_counts import MaskedCounts
 from p2p_labeldp.protocol.round_outcome import CollectedRoster
-from p2p_labeldp.results import central_mechanisms, masked_rounds, round_guarantees
+from p2p_labeldp.results import adversaries, central_mechanisms, masked_rounds, round_guarantees
 from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 
@@ -19,6 +19,7 @@ class Guarantees(TypedDict):
     views: list[ViewResult]
     groups: list[ClusterResult]
     sums: list[list[int]]
+    rule: str
 
 
 def guarantees_of(prepared: PreparedRun, rosters: Sequence[CollectedRoster], counted: Sequence[Counted]) -> Guarantees:
@@ -33,4 +34,5 @@ def guarantees_of(prepared: PreparedRun, rosters: Sequence[CollectedRoster], cou
         clusters = masked_rounds.of_clusters(groups, counted)
     else:
         clusters, views = central_mechanisms.guarantees(prepared.kind, mechanism, prepared.sizes.tolist())
-    return Guarantees(clusters=clusters, views=views, groups=groups, sums=[list(one.counts) for one in counted])
+    sums, rule = [list(one.counts) for one in counted], adversaries.stated_rule(clusters, config)
+    return Guarantees(clusters=clusters, views=views, groups=groups, sums=sums, rule=rule)

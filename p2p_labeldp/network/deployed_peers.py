@@ -115,4 +115,4 @@ def epsilon_of(guarantee: Guaranteed) -> float:
         return guarantee.epsilon
     assert guarantee.flip_probability is not None
     parameters = guarantee.size, guarantee.holding_minimum, guarantee.flip_probability, guarantee.delta
-    return planning.roster_epsilon(*parameters, num_classes=guarantee.num_classes)
+    return planning.roster_epsilon(*parameters, num_classes=guarantee.num_classes, pool=guarantee.adversary is not None)

@@ -6,6 +6,7 @@
 - ``plots``: figures for papers
 - ``adversary_view``: what a party, or a coalition, saw of a round
 - ``summary``: whether the model is of use, and how private it is, in the words that all of them show
+- ``losses``: members, clusters and labels that a round lost, and what would have saved them
 - ``explanations``, ``result_warnings``: guarantees in plain language, and the warnings that belong to a result
 - ``measurements``: a measured epsilon in words
 - ``rounding``: upper bounds, always rounded up

@@ -9,10 +9,13 @@ engine. Peers have the same names as in the events.
 
     saw       other keys                                    who sees it
     roster    cluster, size, flip_probability, delta,       the learner and the members of the cluster
-              holding_minimum, members
+              holding_minimum, members, (adversary)
     ask       asker, mate                                   both members of a label request
     box       asker, origin                                 both members: an encrypted answer, which they cannot read
     tally     mate, ready, holding                          a member: whose ready records it had, and who had an answer
+    pool      peer, cluster, members                        the learner when it fixes a pool; a member when it takes it
+    settled   cluster, present, finished, agreed            the learner at the end: who asked for the pool, and who
+                                                            sent a report or said that it abstains
     reported  peer                                          the member that sent its report
     ended     peer, outcome, reason                         the member itself
     report    peer, cluster, features, label                the learner; a coalition also sees the origin if one of its
@@ -26,6 +29,10 @@ engine. Peers have the same names as in the events.
 ``sent`` and ``received`` are the sizes of the two bodies in bytes; ``received`` is 0 if there was no reply. All headers
 have the same length, except for decimal digits. Messages of a peer to itself are not on the network. Requests for the
 manifest are left out, because they come before the round.
+
+Under the rule of the agreed pool, peers do not record the calls that they answer. A view then has every label request
+that was addressed to one of its members, even if it was lost. Against a curious learner a peer calls only the member
+that it selected, so an observer sees an ``ask`` too. The calls to stand-ins and the peers' reaches are not recorded.
 """
 
 import csv
@@ -37,7 +44,7 @@ from typing import Any
 
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Event, Name
+from p2p_labeldp.events import Event, Name, members_in
 
 LEARNER: Name = "learner"
 PARTIES = "learner, mates:NAME,NAME, observer, or several of them with + between"
@@ -120,6 +127,7 @@ class _Run:
     answers: list[events.Answered] = field(default_factory=list)
     exchanges: list[events.Exchanged] = field(default_factory=list)
     masked: bool = False
+    adversary: dict[int, str | None] = field(default_factory=dict)
 
     def take(self, event: Event) -> None:
         match event:
@@ -130,6 +138,8 @@ class _Run:
             case events.Joined():
                 self.names[event.id] = event.peer
                 self.peers.add(event.peer)
+            case events.Signed():
+                self.adversary[event.cluster] = event.adversary
             case events.Listed():
                 self.members[event.cluster][event.peer] = None  # a restarted learner can record it again
             case events.Committed():
@@ -144,6 +154,19 @@ class _Run:
                 self.exchanges.append(event)
             case events.Ended():
                 self.peers.add(event.peer)
+
+    def adversary_of(self, peer: Name) -> str | None:
+        """Returns the ``adversary`` of the roster that a peer accepted, if it has one."""
+        return self.adversary.get(self.cluster[peer]) if peer in self.cluster else None
+
+    def all_answers(self) -> list[events.Answered]:
+        """Returns the recorded answers, and one for each other request that the agreed pool leaves unrecorded."""
+        recorded = {answer.asker for answer in self.answers}
+        return self.answers + [
+            events.Answered(peer=request.mate, at=request.at, asker=asker)
+            for asker, request in self.requests.items()
+            if asker not in recorded and self.adversary_of(request.mate) is not None
+        ]
 
     def name_of(self, short_id: str) -> Name:
         """Returns the name that the events use for this peer, or ``short_id`` itself if the peer did not join."""
@@ -188,6 +211,11 @@ def _exchanges(run: _Run, party: Adversary) -> Iterator[Line]:
             yield {**line, "about": event.about, **sizes}
         elif party.observer and len(ends) == 2:
             yield {**line, **sizes}
+    if party.observer:
+        for asker, request in run.requests.items():
+            seen_anyway = party.mates & {asker, request.mate}
+            if run.adversary_of(asker) == "curious" and asker != request.mate and not seen_anyway:
+                yield {"saw": "ask", "at": request.at, "asker": asker, "mate": request.mate}
 
 
 def _rosters(recorded: Iterable[Event], run: _Run, party: Adversary) -> Iterator[Line]:
@@ -204,6 +232,7 @@ def _rosters(recorded: Iterable[Event], run: _Run, party: Adversary) -> Iterator
                 "delta": event.delta,
                 "holding_minimum": event.holding_minimum,
                 "members": list(run.members[event.cluster]),
+                **({} if event.adversary is None else {"adversary": event.adversary}),
             }
 
 
@@ -215,7 +244,7 @@ def _requests_and_answers(run: _Run, party: Adversary) -> Iterator[Line]:
             yield {"saw": "ask", "at": request.at, "asker": member, "mate": request.mate}
             if member in run.held and request.mate not in party.mates:
                 yield {"saw": "box", "at": run.held[member], "asker": member, "origin": request.mate}
-    for answer in run.answers:
+    for answer in run.all_answers():
         if answer.peer in party.mates:
             if answer.asker not in party.mates:
                 yield {"saw": "ask", "at": answer.at, "asker": answer.asker, "mate": answer.peer}
@@ -240,8 +269,21 @@ def _observed(
                 yield line
             case events.Tallied() if mine:
                 members = run.members[run.cluster[event.peer]]
-                ready, holding = (_named(bits, members) for bits in (event.ready, event.holding))
+                ready, holding = (members_in(bits, members) for bits in (event.ready, event.holding))
                 yield _line("tally", event, mate=event.peer, ready=ready, holding=holding)
+            case events.Pooled() if party.learner:
+                yield _line(
+                    "pool", event, "peer", "cluster", members=members_in(event.pool, run.members[event.cluster])
+                )
+            case events.Took() if mine:
+                cluster = run.cluster[event.peer]
+                yield _line(
+                    "pool", event, "peer", cluster=cluster, members=members_in(event.pool, run.members[cluster])
+                )
+            case events.Settled() if party.learner:
+                members = run.members[event.cluster]
+                present, finished = (members_in(bits, members) for bits in (event.present, event.finished))
+                yield _line("settled", event, "cluster", "agreed", present=present, finished=finished)
             case events.Reported() if mine:
                 yield _line("reported", event, "peer")
             case events.Ended() if mine:
@@ -254,8 +296,3 @@ def _observed(
 def _line(saw: str, event: Event, *fields: str, **extra: Any) -> Line:
     """Builds one JSON object of an adversary's view from an event's time and ``fields``, plus ``extra`` values."""
     return {"saw": saw, "at": event.at, **{name: getattr(event, name) for name in fields}, **extra}
-
-
-def _named(bits: bytes, members: Iterable[Name]) -> list[Name]:
-    flags = int.from_bytes(bits, "little")
-    return [member for place, member in enumerate(members) if flags >> place & 1]

@@ -73,6 +73,11 @@ def due(result: Result) -> list[Caution]:
         )
     if "curator" in views:
         texts["curator"] = "One trusted party sees all true labels."
+    if (lost := result.turnout or result.conditions) is not None and lost.lost_clusters:
+        texts["lost-clusters"] = (
+            f"Clusters without any report: {len(lost.lost_clusters):,}. The model has learned nothing about their"
+            " members, whose labels may be spent nevertheless."
+        )
     if not result.complete:
         texts["incomplete"] = "The round was stopped early, so some reports are missing."
     if result.unverified:

@@ -6,7 +6,7 @@ The terminal, the report page and the dashboard all show these texts. Stored res
 import math
 from dataclasses import dataclass
 
-from p2p_labeldp.reports import explanations
+from p2p_labeldp.reports import explanations, losses
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results.adversaries import LEARNER, Rule, ordered, rule_of
 from p2p_labeldp.results.result import Result, ViewResult
@@ -22,7 +22,6 @@ _METHODS = {
 }
 """Plain name of a stored method that contains the key. The first match counts; every other method is a bound."""
 _BOUND = "upper bound"
-_MOST_LISTED = 15  # lost clusters in a line
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,7 +58,19 @@ def protections(result: Result) -> list[Protection]:
 
 def rule(result: Result) -> Rule | None:
     """Returns the rule that the guarantee of the whole round rests on; None unless peers exchanged their labels."""
-    return rule_of(None) if _mechanism(result) == "resampling" else None
+    return rule_of(*(cluster.adversary for cluster in result.clusters)) if _mechanism(result) == "resampling" else None
+
+
+def other_rules(result: Result) -> list[str]:
+    """Says which clusters weaken the claim for the whole round; empty if all clusters have the same rule."""
+    weakest = [cluster.id for cluster in result.clusters if rule_of(cluster.adversary) == rule(result)]
+    if len(weakest) in (0, len(result.clusters)):
+        return []
+    others, which = len(result.clusters) - len(weakest), f"cluster{'s' * (len(weakest) != 1)} {losses.listed(weakest)}"
+    return [
+        f"This is the weakest rule of the round. It is that of {which}, where older peers took part."
+        f" The other {'cluster has' if others == 1 else f'{others:,} clusters have'} the agreed pool."
+    ]
 
 
 def _mechanism(result: Result) -> str:
@@ -120,27 +131,8 @@ def privacy(result: Result) -> list[str]:
 
 
 def conditions(result: Result) -> list[str]:
-    """States what message loss, delay and leaving peers did to the round; empty if none were simulated."""
-    found = result.conditions
-    if found is None:
-        return []
-    why = ", ".join(f"{count:,} {reason}" for reason, count in found.spent_without_report.items())
-    lines = [
-        f"conditions: message loss {found.message_loss:g}, delay {found.delay:g} s, leaving {found.leaving:g};"
-        f" {found.left:,} left, and the learner has {found.reports:,} reports of {result.peers:,}",
-        f"labels spent without a report: {sum(found.spent_without_report.values()):,}" + (why and f" ({why})"),
-    ]
-    if lost := found.lost_clusters:
-        listed = ", ".join(map(str, lost[:_MOST_LISTED]))
-        if len(lost) > _MOST_LISTED:
-            listed += f" and {len(lost) - _MOST_LISTED:,} more"
-        would = "would probably" if found.message_loss or found.delay else "would"  # other messages would be lost
-        remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} {would} have saved them"
-        if found.tolerated_loss_needed is None:
-            other = "longer exchange.deadlines" if found.message_loss or found.delay else "larger clusters"
-            remedy = f"no tolerated loss would have saved them all; try {other}"
-        lines.append(f"lost clusters: {listed}; {remedy}")
-    return lines
+    """States what the round lost, in simulated conditions or with real peers; empty for any other round."""
+    return losses.lines(result)
 
 
 def _at_delta(view: ViewResult) -> str:

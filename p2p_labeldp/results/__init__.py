@@ -6,7 +6,8 @@
 - ``central_mechanisms``, ``masked_rounds``, ``feature_sums``: guarantees of the mechanisms other than resampling
 - ``privacy_curves``: delta by epsilon, and epsilon by cluster size
 - ``verdict``: whether the trained model is useful; ``risk_figures``: AUC and calibration for two classes
-- ``adversaries``: their names and order, also in a study among sites
+- ``adversaries``: their names and order, also in a study among sites, and what each rule of resampling may claim
+- ``turnout``: who reported or fell silent and why clusters were lost, from the learner's events alone
 - ``run_directory``, ``saved_run``: write the files of a run, and read their totals
 - ``saved_model``: the fitted model of a user's table, and scores of new rows
 - ``spreadsheet_text``: escapes text that a spreadsheet would run as a formula

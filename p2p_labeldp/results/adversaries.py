@@ -4,7 +4,8 @@ Saved files have the names of their views, such as ``learner+1``.
 
 In resampling, what the learner may do without breaking the guarantee depends on the *rule* by which peers decide to
 report. A roster names its rule in the field ``adversary``. ``rule_of`` returns the words for each rule, so that a peer,
-a result, a study and ``verify`` all make the same claim.
+a result, a study and ``verify`` all make the same claim. Signed guarantees contain these words, and ``verify`` compares
+them. So whoever changes them after a release must let it accept the earlier words too.
 """
 
 from collections.abc import Iterable
@@ -12,8 +13,9 @@ from dataclasses import dataclass
 
 import msgspec
 
+from p2p_labeldp.config import Config
 from p2p_labeldp.mechanisms import kinds
-from p2p_labeldp.results.result import ViewResult
+from p2p_labeldp.results.result import ClusterResult, ViewResult
 
 LEARNER, SITE, RELAY = "learner", "learner+site", "learner+relay"
 NAMES = {
@@ -84,6 +86,17 @@ def rule_of(*adversaries: str | None) -> Rule:
     One round can have several rules, because a cluster with older peers keeps the older rule.
     """
     return next((rule for adversary, rule in RULES.items() if adversary in adversaries), RULES[None])
+
+
+def stated_rule(clusters: Iterable[ClusterResult], config: Config) -> str:
+    """Returns the sentences on the rule that a result and its signed guarantee contain; empty if there is no rule."""
+    adversaries = [cluster.adversary for cluster in clusters]
+    return str(rule_of(*adversaries)) if adversaries and has_rule(config.mechanism.kind, config.exchange.kind) else ""
+
+
+def has_rule(mechanism: str, exchange: str) -> bool:
+    """Returns whether peers exchange their labels, which they do not with a shuffler or in any other mechanism."""
+    return mechanism == kinds.RESAMPLING and exchange != "permute"
 
 
 def name_of(view: str, mechanism: str, rule: Rule | None = None) -> str:

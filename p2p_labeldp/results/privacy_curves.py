@@ -17,7 +17,8 @@ POINTS = 25
 ROSTER_SIZE = 100
 """Largest cluster whose curve allows for missing answers (20 ms a point). Larger ones get the curve without them."""
 ROSTER_LOSSES = 5
-"""Largest number of missing answers that a curve allows for. With many more, the curve would take minutes."""
+"""Largest number of missing answers that a curve allows for under the rule of 0.2.0. With many more, the curve would
+take minutes."""
 CLASS_ROSTER_SIZE = 400
 """The same as ``ROSTER_SIZE`` for more than two classes, whose bound is faster (50 ms a point)."""
 MOST_SIZE, MOST_CLASS_SIZE = 5000, 1000
@@ -156,9 +157,10 @@ def _delta(run: SavedRun, cluster: ClusterResult) -> tuple[Callable[[float], flo
     holding = run.happened.holding.get(cluster.id)
     if holding is None:
         holding = planning.holding_minimum(s, float(run.config["mechanism"]["tolerated_loss"]))
-    few = s <= ROSTER_SIZE and s - holding <= ROSTER_LOSSES if num_classes == 2 else s <= CLASS_ROSTER_SIZE
-    if few:
-        return (lambda at: _roster_profile(s, holding, f, at, num_classes=num_classes)), True
+    pool = cluster.adversary is not None
+    quick = pool or s - holding <= ROSTER_LOSSES
+    if s <= ROSTER_SIZE and quick if num_classes == 2 else s <= CLASS_ROSTER_SIZE:
+        return (lambda at: _roster_profile(s, holding, f, at, num_classes=num_classes, pool=pool)), True
     if num_classes > 2:
         bound = multiclass.resampled_bound(classes)
         return (lambda at: min(bound.delta(at), classes.local_delta(at))), False

@@ -26,12 +26,13 @@ import numpy as np
 import numpy.typing as npt
 
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Ended, Event, Name, Outcome
+from p2p_labeldp.events import Adversary, Ended, Event, Name, Outcome
 from p2p_labeldp.results import json_text
+from p2p_labeldp.results.turnout import Turnout
 from p2p_labeldp.results.verdict import Verdict
 
 
-class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
+class ClusterResult(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Guarantee for the members of one cluster."""
 
     id: int
@@ -48,6 +49,9 @@ class ClusterResult(msgspec.Struct, frozen=True, kw_only=True):
     local_epsilon: float
     """Upper bound against the learner with all other members; ln((1 - f)(K - 1)/f) for flipped labels. It holds at
     delta = 0, except for masked feature sums. Infinite if a curator sees the labels."""
+    adversary: Adversary | None = None
+    """The learner against which the rule of the cluster's roster protects. Left out for the rule of version 0.2.0, and
+    for mechanisms other than resampling."""
 
 
 class ViewResult(msgspec.Struct, frozen=True, kw_only=True):
@@ -110,7 +114,7 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     peers: int
     """Number of peers."""
     outcomes: dict[str, int]
-    """Number of peers with each outcome that occurred."""
+    """Number of peers with each outcome that occurred. A real learner knows only those of ``Turnout``."""
     clusters: list[ClusterResult]
     """Clusters with a roster, ordered by id."""
     views: list[ViewResult]
@@ -149,6 +153,11 @@ class Result(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     of this clock, but ``seconds`` is real time."""
     conditions: ConditionsResult | None = None
     """Simulated message loss, delay and leaving peers, with their effects; left out if there were none."""
+    rule: str = ""
+    """Sentences that name the weakest rule of the clusters, and say when epsilon holds and whether that is proved. Left
+    out for mechanisms other than resampling, and in results of earlier versions."""
+    turnout: Turnout | None = None
+    """Who fell silent, which clusters were lost and how many labels may be spent; only from a real learner."""
 
     @property
     def study(self) -> bool:

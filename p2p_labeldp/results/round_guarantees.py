@@ -1,8 +1,8 @@
 """Guarantee of each cluster of a round, and the weakest guarantee against each adversary.
 
-With *resampling*, the guarantee holds even if some members are missing or late (``accounting.planning``). With a
-*permutation*, a trusted shuffler loses no label, so ``tolerated_loss`` has no effect. Its flip probability is the given
-one, or the smallest whose exact epsilon at delta = 1/s^2 is within the target.
+With *resampling*, each roster is accounted for under its own rule, which allows for members that are missing
+(``accounting.planning``). With a *permutation*, a trusted shuffler loses no label, so ``tolerated_loss`` has no effect.
+Its flip probability is the given one, or the smallest whose exact epsilon at delta = 1/s^2 is within the target.
 
 Epsilon against a coalition is slow to compute for large rosters (seconds for s = 200, half a minute for s = 1000).
 Above ``SEARCHED_SIZE`` only a few values are tried, and above ``TRIED_SIZE`` the local epsilon is used, which holds
@@ -54,9 +54,9 @@ def of_clusters(
         size, f = roster.size, roster.flip_probability
         if permuted:
             return shuffled_epsilon(size, f, roster.delta, num_classes)
-        if within_target and (plan := _plan(roster, num_classes)) in within_target:
+        if (plan := _plan(roster, num_classes)) in within_target:
             return within_target[plan]
-        return _resampled((size, roster.holding_minimum, f), roster.delta, target, num_classes, late_members)
+        return _resampled(plan, roster.delta, target, late_members)
 
     return [
         ClusterResult(
@@ -66,6 +66,7 @@ def of_clusters(
             epsilon=epsilon(roster),
             delta=roster.delta,
             local_epsilon=randomized_response.local_epsilon(roster.flip_probability, num_classes),
+            adversary=None if permuted else roster.adversary,
         )
         for roster in known
     ]
@@ -148,6 +149,7 @@ def _plan(roster: CollectedRoster, num_classes: int) -> RosterPlan:
         holding_minimum=roster.holding_minimum,
         flip_probability=roster.flip_probability,
         num_classes=num_classes,
+        pool=roster.adversary is not None,
     )
 
 
@@ -168,7 +170,7 @@ def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], late_members
         deltas = [_delta_with_one(plan) for plan in pending]
         first = pending[0]
         roster = (first.size, first.holding_minimum, first.flip_probability)
-        epsilon = planning.roster_epsilon(*roster, deltas[0], 1, late_members=late_members)
+        epsilon = planning.roster_epsilon(*roster, deltas[0], 1, late_members=late_members, pool=first.pool)
         fits = planning.rosters_fit(pending, epsilon, deltas, 1, late_members=late_members)
         fits[0] = True
         for plan, delta, holds in zip(pending, deltas, fits, strict=True):
@@ -208,19 +210,17 @@ def shuffled_epsilon(size: int, flip_probability: float, delta: float, num_class
 
 
 @lru_cache(maxsize=1024)
-def _resampled(
-    roster: tuple[int, int, float], delta: float, target: float | None, num_classes: int, late_members: bool
-) -> float:
+def _resampled(plan: RosterPlan, delta: float, target: float | None, late_members: bool) -> float:
     """Returns ``target`` if the roster meets this epsilon, otherwise the roster's computed epsilon.
 
     If the target is met, the exact epsilon is only slightly smaller and takes twenty times as long to find.
-    ``roster`` is its size, holding minimum and flip probability.
     """
+    roster, classes = (plan.size, plan.holding_minimum, plan.flip_probability), plan.num_classes
     if target is not None and planning.roster_fits(
-        *roster, target, delta, num_classes=num_classes, late_members=late_members
+        *roster, target, delta, num_classes=classes, late_members=late_members, pool=plan.pool
     ):
         return target
-    return planning.roster_epsilon(*roster, delta, num_classes=num_classes, late_members=late_members)
+    return planning.roster_epsilon(*roster, delta, num_classes=classes, late_members=late_members, pool=plan.pool)
 
 
 @lru_cache(maxsize=1024)
@@ -255,7 +255,7 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, late_members: bool) -
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)
         for epsilon in (factor * alone for factor in TRIED):
             if epsilon < local and planning.roster_fits(
-                *roster, epsilon, delta, 1, num_classes=plan.num_classes, late_members=late_members
+                *roster, epsilon, delta, 1, num_classes=plan.num_classes, late_members=late_members, pool=plan.pool
             ):
                 return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
     return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value")

@@ -13,7 +13,7 @@ from typing import Any
 
 from p2p_labeldp import events
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.events import Accepted, Counted, Ended, Event, Joined, Ready, Rejected, Reported, Signed, Tallied
+from p2p_labeldp.events import Accepted, Counted, Ended, Event, Pooled, Ready, Rejected, Signed, Tallied
 from p2p_labeldp.mechanisms.kinds import RESAMPLING as RESAMPLING
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
@@ -107,7 +107,8 @@ def add_up(facts: Iterable[Event]) -> Happened:
     """Returns the totals of the events.
 
     Phase times come from the events that every peer emits at the end of a phase, never from label requests. A deployed
-    learner only has its own events, so the time between rosters and first report is one phase.
+    learner only has its own events, so the time between rosters and first report is one phase. The same holds under the
+    rule of the agreed pool, where each cluster goes on as soon as it has its pool.
     """
     times: dict[type[Event], tuple[float, float]] = {}
     reasons: Counter[str] = Counter()
@@ -121,7 +122,7 @@ def add_up(facts: Iterable[Event]) -> Happened:
                 refused += 1
             case Signed():
                 holding[event.cluster] = event.holding_minimum
-        if isinstance(event, Joined | Signed | Ready | Tallied | Reported | Accepted | Counted):
+        if isinstance(event, Signed | Ready | Tallied | Pooled | Accepted | Counted):
             first, last = times.get(type(event), (event.at, event.at))
             times[type(event)] = min(first, event.at), max(last, event.at)
     return Happened(phases=_phases(times), reasons=reasons, holding=holding, refused=refused)
@@ -136,12 +137,13 @@ def _phases(times: Mapping[type[Event], tuple[float, float]]) -> list[Phase]:
     phases = [Phase(name="join", begin=0.0, end=signed)]
     if Counted in times:
         return [*phases, Phase(name="masked sums", begin=signed, end=accepted[1])]
-    if Ready in times and Tallied in times:
+    if Ready in times and Tallied in times and Pooled not in times:
         ready, tallied = times[Ready][0], times[Tallied][1]
         phases.append(Phase(name="exchange", begin=signed, end=ready))
         phases.append(Phase(name="closing", begin=ready, end=tallied))
         begin = tallied
     else:
-        phases.append(Phase(name="exchange and closing", begin=signed, end=accepted[0]))
+        name = "exchange and pools" if Pooled in times else "exchange and closing"
+        phases.append(Phase(name=name, begin=signed, end=accepted[0]))
         begin = accepted[0]
     return [*phases, Phase(name="reports", begin=begin, end=max(begin, accepted[1]))]

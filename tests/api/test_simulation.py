@@ -59,7 +59,7 @@ def test_a_generator_is_a_seed():
     assert (first == second).all()
 
 
-def test_results_are_shown_in_three_lines_and_as_a_table():
+def test_results_are_shown_in_four_lines_and_as_a_table():
     features, positive = rows()
     shown = [
         simulate(X=features, y=positive, seed=0),
@@ -68,7 +68,7 @@ def test_results_are_shown_in_three_lines_and_as_a_table():
         p2p_labeldp.audit(cluster_size=10, flip_probability=0.1, trials=1000, steps=0),
     ]
     for result in shown:
-        assert repr(result).count("\n") < 3
+        assert repr(result).count("\n") < 4
         assert "<table" in result._repr_html_()
 
 

@@ -38,7 +38,7 @@ def test_stdout_has_only_the_json_object(capsys, engine):
     said = json.loads(out)
     assert set(said) == {
         "peers", "outcomes", "clusters", "views", "accuracy", "seconds", "messages", "bytes", "config_hash",
-        "seed", "versions", "verdict",
+        "seed", "versions", "verdict", "rule",
     }  # fmt: skip
     assert (said["peers"], said["outcomes"], said["seed"]) == (60, {"reported": 60}, 5)
     assert sum(cluster["size"] for cluster in said["clusters"]) == 60
@@ -77,7 +77,7 @@ def test_the_demo_fits_one_screen_with_the_verdict_first_and_the_next_commands_l
     assert main(["run", "--engine", "population"]) == 0
     out, err = capsys.readouterr()
     lines = out.splitlines()
-    assert len(lines) + len(err.splitlines()) + len(progress.COUNTED) <= 40  # only processes have phases
+    assert len(lines) + len(err.splitlines()) + len({*progress.COUNTED.values()}) <= 40  # only processes have phases
     assert max(map(len, lines)) <= 120
     assert lines[0].startswith("The model is useful")
     assert [line.split("p2p-labeldp ")[1].split()[0] for line in lines[-2:]] == ["measure", "deploy"]

@@ -49,7 +49,7 @@ def _lines(guarantee: Guaranteed) -> Iterator[str]:
         yield f"{stated} against the learner and up to {colluders} of the {size} members, colluding or malicious"
         yield f"{local} against the learner and more such members, or all"
     else:
-        rule = None if guarantee.flip_probability is None else rule_of(None)  # a masked sum has no rule
+        rule = None if guarantee.flip_probability is None else rule_of(guarantee.adversary)  # a sum has no rule
         whom = "learner alone" if rule is None else rule.learner
         yield f"{stated} against the {whom}, with 0 of the {size} members colluding"
         yield f"{local} against the learner and a malicious member, or all"

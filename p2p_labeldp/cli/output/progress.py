@@ -16,13 +16,20 @@ from typing import IO, TYPE_CHECKING
 
 from p2p_labeldp.engines import table
 from p2p_labeldp.engines.phase_lengths import Pace
-from p2p_labeldp.events import Committed, Event, Listening, Ready, Reported
+from p2p_labeldp.events import Committed, Event, Listening, Ready, Reported, Took
 
 if TYPE_CHECKING:
     from p2p_labeldp.experiment.run_round import Progress
 
-COUNTED = {Listening: "started", Committed: "in a roster", Ready: "done with the exchange", Reported: "reported"}
-"""Words for the event with which a peer completes a phase, in the order of a round."""
+COUNTED = {
+    Listening: "started",
+    Committed: "in a roster",
+    Ready: "done with the exchange",
+    Took: "done with the exchange",
+    Reported: "reported",
+}
+"""Words for the event with which a peer completes a phase, in the order of a round. A peer has ``Took`` under the rule
+of the agreed pool, and otherwise ``Ready``."""
 SECONDS_BETWEEN_LINES = 5.0
 """Seconds without a further peer, after which a phase counts as over if a later phase has begun."""
 SECONDS_BETWEEN_UPDATES = 0.1

@@ -35,14 +35,30 @@ STEPS: dict[type[Event], str] = {
     events.Asked: "asked",
     events.Held: "holding",
     events.Ready: "ready",
+    events.Took: "pooled",
     events.Reported: "reported",
     events.Accepted: "accepted",
 }
-"""Steps of a peer, in the order of a round."""
+"""Steps of a peer, in the order of a round. The agreed pool has ``pooled`` in place of ``holding`` and ``ready``."""
 _BIT = {kind: 1 << number for number, kind in enumerate(STEPS)}
-_BEGINNINGS: dict[type[Event], int] = {events.Asked: 1, events.Ready: 2, events.Reported: 3}
+_BEGINNINGS: dict[type[Event], int] = {
+    events.Asked: 1,
+    events.Ready: 2,
+    events.Pooled: 2,
+    events.Reported: 3,
+    events.Accepted: 3,
+}
 """Events that show that a phase has begun, by its number in ``TIMED``."""
-_BY_CLUSTER = (events.Joined, events.Committed, events.Asked, events.Held, events.Reported, events.Accepted)
+_BY_CLUSTER = (
+    events.Joined,
+    events.Committed,
+    events.Asked,
+    events.Held,
+    events.Took,
+    events.Reported,
+    events.Accepted,
+)
+_ON_TIME_AXIS: dict[type[Event], str] = {events.Held: "answers", events.Took: "pools", events.Accepted: "reports"}
 
 
 class Kind(StrEnum):
@@ -93,6 +109,7 @@ class Board:
         self._known, self._pairs = 0, 0  # records that all peers have, and the maximum
         self._set("round", {"title": title, "kind": kind.value, "peers": 0, "clusters": 0, "graph": False})
         self._set("phase", {"name": "starting", "ends": ()})
+        self._set("rules", {"pool": False, "earlier": False})  # which rules of resampling the rosters have
         self._set("steps", dict.fromkeys(STEPS.values(), 0))
         self._set("outcomes", {})
         self._set("reasons", {})
@@ -130,11 +147,9 @@ class Board:
                 self._records.setdefault(fact.cluster, []).append(fact.records)
                 self._count_records(fact.cluster)
             case events.Signed():
-                row = self._cluster(fact.cluster)
-                row.update(size=fact.size, delta=fact.delta, needed=fact.holding_minimum)
-                if fact.delta:  # members of a masked sum flip no label
-                    row["flip"] = fact.flip_probability
-                self._count_records(fact.cluster)
+                self._roster(fact)
+            case events.Pooled():
+                self._cluster(fact.cluster)["pool"] = int.from_bytes(fact.pool).bit_count()
             case events.Ended():
                 self._end(fact)
             case events.Exchanged():
@@ -213,6 +228,14 @@ class Board:
         row: dict[str, Any] = self._cell(f"cluster/{cluster}", dict)
         return row
 
+    def _roster(self, event: events.Signed) -> None:
+        row = self._cluster(event.cluster)
+        row.update(size=event.size, delta=event.delta, needed=event.holding_minimum)
+        if event.delta:  # members of a masked sum flip no label
+            row["flip"] = event.flip_probability
+            self._cell("rules", dict)["earlier" if event.adversary is None else "pool"] = True
+        self._count_records(event.cluster)
+
     # -- phases ----------------------------------------------------------------------------------------------------
 
     def _plan(self, ends: tuple[float, ...]) -> None:
@@ -254,8 +277,8 @@ class Board:
             self._known += 1  # its own record
             self._pairs += 2 * row[step] - 1
             self._converge(event.at)
-        if isinstance(event, events.Held | events.Accepted):
-            self._mark(event.at, "answers" if isinstance(event, events.Held) else "reports", 1)
+        if type(event) in _ON_TIME_AXIS:
+            self._mark(event.at, _ON_TIME_AXIS[type(event)], 1)
         if self._cells["round"]["graph"] and isinstance(event.peer, int):
             self._draw(event.peer, step, selected=event.mate if isinstance(event, events.Asked) else None)
 
@@ -277,7 +300,7 @@ class Board:
             node[1] = step
         if selected is not None:
             node[2] = selected
-        node[3] = node[3] or step == "holding"
+        node[3] = node[3] or step in ("holding", "reported")  # with a pool, only the report shows the answer
 
     # -- gossip and time -------------------------------------------------------------------------------------------
 

@@ -24,7 +24,8 @@ def closing_of(result: Result) -> dict[str, Any]:
     if not result.views:
         remarks.append("no cluster had a roster, so no label was released and there is no guarantee")
     if (rule := summary.rule(result)) is not None:
-        remarks.append(str(rule))
+        remarks += [str(rule), *summary.other_rules(result)]
+    remarks += summary.conditions(result)
     if not result.study and result.accuracy.private is not None:
         remarks.append(HELD_OUT)
     return {

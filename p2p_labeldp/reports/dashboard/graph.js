@@ -1,10 +1,13 @@
 /* Label requests of a seeded run: a ring for each cluster, an arrow for each request, and the same as a list. */
 
 const IN = new Set(["committed", "asked"]);
-const HELD = new Set(["holding", "ready"]);
+const HELD = new Set(["holding", "ready", "pooled"]);
 const LOST = new Set(["abstained", "refused", "unreachable", "late", "invalid", "failed"]);
 const lookOf = (step) => IN.has(step) ? "in" : HELD.has(step) ? "held" : step === "reported" || step === "accepted"
   ? "reported" : LOST.has(step) ? "lost" : "";
+
+/* Under the rule of the agreed pool, a peer shows that it has the answer only by reporting it. */
+const answered = () => cells.get("rules").earlier ? "has the answer" : "reported the answer";
 
 function groups() {
   const found = new Map();
@@ -61,10 +64,10 @@ function drawGraph() {
       return [peer, [cx + r * Math.cos(angle), cy + r * Math.sin(angle)]];
     }));
     const dot = Math.min(alone ? 9 : 5, Math.max(2.5, Math.PI * r / members.length - 1.5));
-    for (const [peer, [, , selected, answered]] of members) {
+    for (const [peer, [, , selected, has]] of members) {
       if (selected === null || !at.has(selected)) continue;
       asked += 1;
-      held += answered ? 1 : 0;
+      held += has ? 1 : 0;
       const [[x1, y1], [x2, y2]] = [at.get(peer), at.get(selected)];
       const out = [(x1 - cx) / r, (y1 - cy) / r];
       let d;
@@ -78,7 +81,7 @@ function drawGraph() {
         const reach = Math.hypot(x2 - mx, y2 - my) || 1;
         d = `M${x1} ${y1}Q${mx} ${my} ${x2 - (x2 - mx) / reach * (dot + 2)} ${y2 - (y2 - my) / reach * (dot + 2)}`;
       }
-      picture.append(draw("path", { class: answered ? "ask held" : "ask", d, "marker-end": "url(#tip)" }));
+      picture.append(draw("path", { class: has ? "ask held" : "ask", d, "marker-end": "url(#tip)" }));
     }
     for (const [peer, [, step]] of members) {
       const [nx, ny] = at.get(peer);
@@ -92,7 +95,7 @@ function drawGraph() {
   }
   picture.setAttribute("width", edge);
   picture.setAttribute("height", Math.max(y + tall, 60));
-  picture.setAttribute("aria-label", `${chosen === "all" ? "All clusters" : `Cluster ${chosen}`}: ${asked} peers have requested a label, ${held} have the answer. The list below has the details.`);
+  picture.setAttribute("aria-label", `${chosen === "all" ? "All clusters" : `Cluster ${chosen}`}: ${asked} peers have requested a label, ${held} ${answered().replace("has", "have")}. The list below has the details.`);
   byId("graph").replaceChildren(picture);
   if (byId("list").open) drawList(shown);
 }
@@ -102,16 +105,17 @@ function drawList(shown) {
     make("th", { scope: "row", class: "number" }, String(peer)), make("td", { class: "number" }, String(cluster)),
     make("td", {}, step), make("td", {}, selected === null ? "–" : selected === peer ? "itself" : `peer ${selected}`),
     make("td", {}, held ? "yes" : "no"))));
-  const head = ["peer", "cluster", "last step", "selected member", "has the answer"].map((name, number) =>
+  const head = ["peer", "cluster", "last step", "selected member", answered()].map((name, number) =>
     make("th", number < 2 ? { scope: "col", class: "number" } : { scope: "col" }, name));
   byId("listed").replaceChildren(make("table", {}, make("thead", {}, make("tr", {}, ...head)), make("tbody", {}, ...rows)));
 }
 
 function drawLegend() {
-  const looks = [["", "started or joined"], ["in", "in a roster"], ["held", "has an answer"],
+  const looks = [["", "started or joined"], ["in", "in a roster"],
+    ["held", cells.get("rules").earlier ? "has an answer" : "has its pool"],
     ["reported", "reported"], ["lost", "did not report"]];
   byId("legend").replaceChildren(...looks.map(([look, text]) => make("li", {}, legend(node(14, 9, 6, look)), text)),
     make("li", {}, legend(draw("path", { class: "ask", d: "M2 9H26" })), "requested a label"),
-    make("li", {}, legend(draw("path", { class: "ask held", d: "M2 9H26" })), "has the answer"));
+    make("li", {}, legend(draw("path", { class: "ask held", d: "M2 9H26" })), answered()));
 }
 function legend(drawn) { return draw("svg", { viewBox: "0 0 28 18", "aria-hidden": "true" }, drawn); }

@@ -6,12 +6,13 @@ const DRAWN = [
   [drawRound, ["round"]],
   [drawResult, ["result"]],
   [drawPhases, ["phase"]],
-  [drawSteps, ["steps", "round", "known"]],
+  [drawSteps, ["steps", "round", "known", "rules"]],
   [drawOutcomes, ["outcomes", "reasons"]],
   [drawResources, ["traffic", "resources", "round", "result"]],
-  [drawTime, ["time", "phase", "round", "convergence"]],
-  [drawClusters, ["cluster", "round", "convergence"]],
-  [drawGraph, ["peer", "round"]],
+  [drawTime, ["time", "phase", "round", "convergence", "rules"]],
+  [drawClusters, ["cluster", "round", "convergence", "rules"]],
+  [drawGraph, ["peer", "round", "rules"]],
+  [drawLegend, ["rules"]],
 ];
 
 function render() {
@@ -54,7 +55,6 @@ events.addEventListener("error", () => {
 });
 byId("choice").addEventListener("change", () => redraw("peer"));
 byId("list").addEventListener("toggle", () => redraw("peer"));
-drawLegend();
 addEventListener("resize", () => redraw("time", "peer"));
 const slowly = matchMedia("(prefers-reduced-motion: reduce)").matches;
 setInterval(() => {

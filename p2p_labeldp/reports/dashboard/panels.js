@@ -3,17 +3,21 @@ const PHASES = [
   ["starting", "Start", "peers start and listen"],
   ["join", "Join", "peers find the others of their cluster by gossip"],
   ["exchange", "Exchange", "each peer requests the changed label of one member, encrypted"],
-  ["closing", "Closing", "peers exchange who could answer"],
-  ["report", "Report", "each peer sends its report at a random moment"],
+  ["closing", "Closing", "peers settle which members count"],
+  ["report", "Report", "each peer sends its report"],
   ["training", "Training", "a model is trained on the reports, and the guarantee is calculated"],
   ["over", "Done", ""],
 ];
 const STEPS = [
   ["started", "started"], ["joined", "joined the round"], ["committed", "accepted their roster"],
   ["asked", "requested a label"], ["holding", "have an answer"], ["ready", "ready to report"],
-  ["reported", "sent their report"], ["accepted", "report accepted"],
+  ["pooled", "have their pool"], ["reported", "sent their report"], ["accepted", "report accepted"],
 ];
 const SEEN_BY_LEARNER = [["known", "known by gossip"], ["listed", "in a roster"], ["accepted", "report accepted"]];
+
+/* Steps, columns and rows of the time axis that exist only under one rule. They are shown once a roster has it. */
+const RULE_OF = { holding: "earlier", ready: "earlier", answers: "earlier", pooled: "pool", pool: "pool", pools: "pool" };
+const exists = (name) => !(name in RULE_OF) || cells.get("rules")[RULE_OF[name]];
 
 const BINS = 96;  // as in board.py
 
@@ -114,7 +118,7 @@ function drawSteps() {
   const round = cells.get("round");
   const list = byId("steps");
   const shown = round.kind === "learner" ? SEEN_BY_LEARNER
-    : STEPS.filter(([name]) => name !== "asked" || round.kind === "study");
+    : STEPS.filter(([name]) => exists(name) && (name !== "asked" || round.kind === "study"));
   const all = expected();
   if (list.children.length !== shown.length) {
     list.replaceChildren(...shown.map(() => make("li", {}, make("span"),
@@ -184,8 +188,8 @@ function drawTime() {
   const learner = cells.get("round").kind === "learner";
   const percent = (share) => `${(100 * share).toFixed(1)} %`;
   const rows = [["met", "records of other members that peers hold", percent], ["gossip", learner ? "bytes of the learner's gossip" : "bytes of gossip", bytes],
-    ["answers", "answers held", whole], ["reports", "reports accepted", whole]]
-    .filter(([name]) => !(learner && (name === "answers" || name === "met")));
+    ["answers", "answers held", whole], ["pools", "peers that got their pool", whole], ["reports", "reports accepted", whole]]
+    .filter(([name]) => exists(name) && !(learner && ["met", "answers", "pools"].includes(name)));
   const bins = under("time/");
   const edge = Math.max(byId("time").clientWidth, 240);
   const [left, width, height, gap, top] = [4, edge - 8, 60, 30, 20];
@@ -254,7 +258,8 @@ function drawClusters() {
   columns.push(["roster", (row) => row.size === undefined ? "–" : whole(row.size)],
     ["label changed", (row) => row.flip === undefined ? "–" : `${(100 * row.flip).toPrecision(3)} %`]);
   if (seeded) columns.push(["asked", count("asked")]);
-  if (!learner) columns.push(["have an answer", count("holding")]);
+  if (!learner && exists("holding")) columns.push(["have an answer", count("holding")]);
+  if (exists("pool")) columns.push(["pool", (row) => row.pool === undefined ? "–" : whole(row.pool)]);
   columns.push(["needed", (row) => row.needed === undefined ? "–" : whole(row.needed)], ["reports", count("accepted")]);
   const head = make("tr", {}, ...columns.map(([name]) => make("th", { scope: "col", class: "number" }, name)));
   const body = rows.map(([id, row]) => make("tr", {}, ...columns.map(([, value], number) =>

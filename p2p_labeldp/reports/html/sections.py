@@ -30,6 +30,8 @@ OUTCOMES = {
     "late": "reported too late",
     "invalid": "sent an invalid label, or were in an invalid sum",
     "failed": "failed",
+    "silent": "stopped contacting the learner: they left, were cut off or refused their roster",
+    "unknown": "sent no report, for a reason that the learner does not know",
 }
 NOT_PROTECTED = (
     "Features (all data except the label) are public.",

@@ -79,7 +79,7 @@ def _guarantees(result: Result) -> list[str]:
         rows.append([one.adversary, places_up(one.guarantee.epsilon), digits_up(one.guarantee.delta), one.method])
     seed = " without a seed" if result.study else ""
     worst = f", in the worst of {len(result.clusters):,} clusters" if len(result.clusters) > 1 else ""
-    rule = textwrap.wrap(str(summary.rule(result) or ""), _WIDTH)
+    rule = textwrap.wrap(" ".join([str(summary.rule(result) or ""), *summary.other_rules(result)]), _WIDTH)
     return [f"the guarantee{seed}{worst}; it {SCOPE}", *aligned(rows, "<>><"), *rule]
 
 

@@ -19,8 +19,9 @@ from p2p_labeldp.crypto import envelope
 from p2p_labeldp.crypto.identity import PUBLIC_BYTES, SIGNATURE_BYTES
 from p2p_labeldp.crypto.keys import Keys
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.results import json_text
-from p2p_labeldp.results.adversaries import Rule, rule_of
+from p2p_labeldp.results.adversaries import Rule, has_rule, rule_of
 from p2p_labeldp.results.masked_rounds import group_of
 from p2p_labeldp.results.result import ViewResult
 
@@ -40,7 +41,7 @@ class Engine(StrEnum):
     POPULATION = "population"
 
 
-class StatedCluster(msgspec.Struct, frozen=True, kw_only=True):
+class StatedCluster(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """One cluster: its roster, its guarantee, and its number of reports."""
 
     id: int
@@ -54,6 +55,8 @@ class StatedCluster(msgspec.Struct, frozen=True, kw_only=True):
     reports: int
     roster: str | None
     """SHA-256 of the signed roster, in hex; null if there is none."""
+    adversary: Adversary | None = None
+    """The roster's ``adversary``, which names its rule. The file has no such key if the roster has none."""
 
 
 class Statement(msgspec.Struct, frozen=True, kw_only=True):
@@ -88,6 +91,9 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
     """SHA-256 of each receipt, in hex, sorted."""
     model: dict[str, str] = {}
     """SHA-256 of each file of the saved model, in hex, by name. The file has no such key if there are none."""
+    rule: str = ""
+    """Sentences on the weakest rule of the clusters: when epsilon holds, and whether that is proved. The file has no
+    such key for other mechanisms than resampling, or if an earlier version wrote it."""
 
     @property
     def has_groups(self) -> bool:
@@ -96,8 +102,9 @@ class Statement(msgspec.Struct, frozen=True, kw_only=True):
 
     def rule_for(self, *clusters: StatedCluster) -> Rule | None:
         """Returns the rule that the guarantee of these clusters rests on; None unless peers exchanged their labels."""
-        exchanged = self.mechanism.kind == "resampling" and self.exchange != "permute"
-        return rule_of(None) if exchanged and clusters else None
+        if not clusters or not has_rule(self.mechanism.kind, self.exchange):
+            return None
+        return rule_of(*(cluster.adversary for cluster in clusters))
 
     def roster_of(self, cluster: int) -> int:
         """Returns the id of the roster that has the members of a cluster."""
@@ -195,8 +202,9 @@ def _canonical(value: Any) -> bytes:
 
 def _plain(statement: Statement) -> Any:
     fields = msgspec.to_builtins(statement) | {"mechanism": config.written(statement.mechanism)}
-    if not statement.model:  # version 0.1.0 signed its statements without this key
-        del fields["model"]
+    for added in ("model", "rule"):  # earlier versions signed their statements without these keys
+        if not fields[added]:
+            del fields[added]
     return json_text.plain(fields)
 
 

@@ -13,7 +13,7 @@ from p2p_labeldp.config import written
 from p2p_labeldp.errors import ConfigurationError, refusing_path
 from p2p_labeldp.events import Outcome
 from p2p_labeldp.mechanisms.masked_counts import drawn_labels
-from p2p_labeldp.results import central_mechanisms, masked_rounds, saved_model
+from p2p_labeldp.results import central_mechanisms, masked_rounds, saved_model, turnout
 from p2p_labeldp.results import result as results
 from p2p_labeldp.results.result import Result
 from p2p_labeldp.results.statement import content, event_summary, evidence_checks, untrusted_files
@@ -127,9 +127,9 @@ def _configuration(statement: Statement, saved: bytes) -> Check:
 
 def _result(statement: Statement, result: Result) -> Check:
     name = "result.json"
-    fields = ("peers", "outcomes", "views", "config_hash", "seed", "versions", "complete")
+    fields = ("peers", "outcomes", "views", "config_hash", "seed", "versions", "complete", "rule")
     differing = [field for field in fields if getattr(result, field) != getattr(statement, field)]
-    shared = ("id", "size", "flip_probability", "epsilon", "delta", "local_epsilon")
+    shared = ("id", "size", "flip_probability", "epsilon", "delta", "local_epsilon", "adversary")
     stated, saved = (
         [[getattr(cluster, field) for field in shared] for cluster in clusters]
         for clusters in (statement.clusters, result.groups if statement.has_groups else result.clusters)
@@ -156,7 +156,8 @@ def _rosters(statement: Statement, summary: Happened) -> Check:
     for cluster in statement.clusters:
         event, members = summary.signed[cluster.id], summary.listed[cluster.id]
         stated = cluster.size, statement.signed_flip(cluster), cluster.delta, cluster.holding_minimum
-        if stated != (event.size, event.flip_probability, event.delta, event.holding_minimum):
+        recorded = event.size, event.flip_probability, event.delta, event.holding_minimum
+        if stated != recorded or cluster.adversary != event.adversary:
             return failed(name, f"cluster {cluster.id}: the roster in the events is not the stated one")
         if len(members) != cluster.size or len(set(members)) != cluster.size:
             return failed(name, f"cluster {cluster.id}: the events list {len(set(members))} of {cluster.size} members")
@@ -188,9 +189,10 @@ def _reports(statement: Statement, summary: Happened) -> Check:
 
 def _outcomes(statement: Statement, summary: Happened) -> Check:
     name, stated = "outcomes", statement.outcomes
-    if statement.engine is Engine.DEPLOYMENT:  # the learner knows who reported, but not why others did not
-        expected = Counter({Outcome.REPORTED.value: len(summary.accepted)})
-        expected[Outcome.UNREACHABLE.value] = sum(map(len, summary.listed.values())) - len(summary.accepted)
+    if statement.engine is Engine.DEPLOYMENT:
+        expected = Counter(turnout.of_events(summary.turnout, complete=statement.complete).outcomes)
+        if not statement.rule and Outcome.UNREACHABLE.value in stated:  # earlier versions called these peers so
+            expected[Outcome.UNREACHABLE.value] = expected.pop(turnout.UNKNOWN, 0)
     else:
         expected = summary.outcomes.copy()
         expected[Outcome.FAILED.value] += statement.peers - sum(summary.outcomes.values())

@@ -24,6 +24,7 @@ class Happened:
         ids: First hex digits of each peer's id, by its name in the events, if the two differ.
         asks: Number of events that reveal who requested a label from whom.
         counted: Noisy counts of masked sums.
+        turnout: The events from which a deployed learner tells the outcomes of its peers.
     """
 
     digest: str = ""
@@ -35,6 +36,7 @@ class Happened:
     ids: dict[Name, str] = field(default_factory=dict)
     asks: int = 0
     counted: list[events.Counted] = field(default_factory=list)
+    turnout: list[Event] = field(default_factory=list)
 
 
 def read(lines: Iterable[bytes]) -> Happened:
@@ -48,6 +50,8 @@ def read(lines: Iterable[bytes]) -> Happened:
     for line in lines:
         digest.update(line)
         event = events.decode(line)
+        if isinstance(event, events.Signed | events.Listed | events.Settled | events.Accepted):
+            happened.turnout.append(event)
         match event:
             case events.Opened():
                 learner.add(event.id)

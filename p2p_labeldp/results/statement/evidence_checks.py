@@ -92,7 +92,7 @@ def checks(statement: Statement, evidence: Evidence | None, happened: Happened) 
         name = "rosters"
         found = _open_rosters(statement, evidence, opened)
         _check_names(found, happened, named=statement.engine is Engine.DEPLOYMENT)
-        yield passed(name, f"{len(found)}, signed by the learner, with the stated sizes, flips and members")
+        yield passed(name, f"{len(found)}, signed by the learner, with the stated sizes, flips, rules and members")
         name = "receipts"
         yield passed(name, _check_receipts(statement, evidence, found, happened))
     except (Refused, ProtocolError) as exc:
@@ -147,6 +147,9 @@ def _open_rosters(statement: Statement, evidence: Evidence, opened: OpenedManife
         stated = cluster.size, statement.signed_flip(cluster), cluster.delta, cluster.holding_minimum
         if signed != stated or roster.digest.hex() != cluster.roster:
             raise Refused(f"cluster {cluster.id}: the signed roster is not the stated one")
+        if parameters.adversary != cluster.adversary:
+            signed_rule, stated_rule = (adversaries.RULES[one.adversary].name for one in (parameters, cluster))
+            raise Refused(f"cluster {cluster.id}: the signed roster has the rule '{signed_rule}', not '{stated_rule}'")
         found[cluster.id] = roster
     return found
 
@@ -210,6 +213,7 @@ def check_own(statement: Statement, own: KeptReceipt, *, alone: bool) -> Check:
     if cluster.flip_probability is not None:
         where = f"in cluster {cluster.id} of {cluster.size}, flipped with {cluster.flip_probability:g}"
     proviso = ", if the cluster was as large as stated" if alone else ""
+    proviso += " and had the stated rule" * (alone and cluster.adversary is not None)
     whom = adversaries.name_of(adversaries.LEARNER, statement.mechanism.kind, statement.rule_for(cluster))
     learner, local = f"{cluster.epsilon:.6g} at {cluster.delta:.3g} against this {whom}", cluster.local_epsilon
     if spent.releases > 1:

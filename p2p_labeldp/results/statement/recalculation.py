@@ -58,8 +58,6 @@ def checks(statement: Statement) -> Iterator[Check]:
         return
     yield _epsilons(statement, clusters, corrected[0], config, sized=resampled or statement.has_groups)
     yield _views(statement, views, corrected[1])
-    if (rule := statement.rule_for(*statement.clusters)) is not None:
-        yield passed("rule", f"{rule.name}. {rule.holds} {rule.proof}")
 
 
 def _parameters(statement: Statement) -> str:
@@ -142,7 +140,7 @@ def _roster(cluster: StatedCluster, config: Config) -> CollectedRoster:
     if cluster.flip_probability is None:
         raise ConfigurationError("missing; each cluster of a resampling round must state one", field="flip_probability")
     delta, holding = planning.roster_delta(cluster.size), _holding_minimum(cluster.size, config)
-    return CollectedRoster(cluster.id, cluster.size, cluster.flip_probability, delta, holding)
+    return CollectedRoster(cluster.id, cluster.size, cluster.flip_probability, delta, holding, cluster.adversary)
 
 
 def _epsilons(

@@ -72,6 +72,7 @@ def _checks(
     statement = stated.statement
     yield _signature(stated, learner=learner, receipt=receipt)
     yield from recalculation.checks(statement)
+    yield from _rule(statement, alone=directory is None)
     if directory is None:
         yield unchecked("facts", "sizes and counts can only be checked with the directory of the run")
         if statement.learner is not None:
@@ -92,6 +93,27 @@ def _checks(
                 " the cluster was smaller than stated, only the local epsilon holds",
             )
     yield _randomness(statement)
+
+
+def _rule(statement: Statement, *, alone: bool) -> Iterator[Check]:
+    """Says when epsilon holds, and checks that the statement claims the same.
+
+    The checks of events and evidence compare each cluster's rule with its roster, which is not possible with the file
+    ``alone``. The rule of 0.2.0 needs no such check, because no rule claims less.
+    """
+    name, rule = "rule", statement.rule_for(*statement.clusters)
+    agreed_pool = any(cluster.adversary for cluster in statement.clusters)
+    if rule is None:
+        if statement.rule or agreed_pool:
+            yield failed(name, "is stated, but no peers exchanged labels in this round")
+        return
+    text = f"{rule.name}. {rule.holds} {rule.proof}"
+    if statement.rule != str(rule) and (statement.rule or agreed_pool):  # earlier versions stated no sentences
+        yield failed(name, f"the statement does not say what follows from the rules of its clusters: {text}")
+    elif alone and agreed_pool:
+        yield unchecked(name, f"only the directory of the run shows that the rosters have the stated rule: {text}")
+    else:
+        yield passed(name, text)
 
 
 def _signature(stated: Stated, *, learner: str | None, receipt: KeptReceipt | None) -> Check:

@@ -158,7 +158,7 @@ def test_all_events_are_counted():
     shown = cells(told(the_round()))
     assert shown["steps"] == {
         "started": 6, "joined": 6, "listed": 6, "committed": 6, "asked": 6, "holding": 6, "ready": 6, "reported": 5,
-        "accepted": 5,
+        "accepted": 5, "pooled": 0,
     }  # fmt: skip
     assert shown["outcomes"] == {"reported": 5, "abstained": 1}
     assert shown["reasons"] == {"not_ready": 1}

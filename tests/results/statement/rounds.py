@@ -14,7 +14,7 @@ from p2p_labeldp.events import Accepted, Listed
 from p2p_labeldp.experiment.run_experiment import Run, _shareable, save_run, versions
 from p2p_labeldp.network.store import KeptReceipt
 from p2p_labeldp.protocol.round_outcome import collected, evidence_of
-from p2p_labeldp.results import round_guarantees
+from p2p_labeldp.results import adversaries, round_guarantees, turnout
 from p2p_labeldp.results.result import Accuracy, NoisyReports, Result, count_outcomes
 from p2p_labeldp.results.run_directory import claimed
 from p2p_labeldp.results.statement import Engine, StatementInputs, content
@@ -45,8 +45,7 @@ def kept_of(scene, engine):
     members = sum(roster.size for roster in found.rosters)
     if engine is Engine.DEPLOYMENT:
         recorded = [event for event in recorded if event.peer == "learner" or isinstance(event, Listed | Accepted)]
-        counts = {"reported": len(found.reports), "unreachable": members - len(found.reports)}
-        outcomes = {name: count for name, count in counts.items() if count}
+        outcomes = turnout.of_events(recorded).outcomes
     else:
         recorded = list(_shareable(recorded))
         outcomes = count_outcomes(recorded, len(scene.study))
@@ -69,6 +68,7 @@ def kept_of(scene, engine):
         config_hash=config_hash(CONFIG),
         seed=None,
         versions=versions(),
+        rule=adversaries.stated_rule(clusters, CONFIG),
     )
     basis = StatementInputs(
         engine=engine,

@@ -153,7 +153,7 @@ def test_a_peer_detects_that_its_report_was_left_out(kept, tmp_path):
     lie = replace(
         run,
         facts=told,
-        result=msgspec.structs.replace(run.result, outcomes={"reported": 12, "unreachable": 1}),
+        result=msgspec.structs.replace(run.result, outcomes={"reported": 12, "unknown": 1}),
         noisy=replace(
             noisy,
             peers=[noisy.peers[place] for place in rest],

@@ -1,0 +1,91 @@
+"""Says what a round lost: members, clusters and labels, and which setting would have saved them.
+
+The terminal, the report page, the dashboard and Python results show these lines, for a simulated and a real round.
+"""
+
+from collections.abc import Sequence
+
+from p2p_labeldp.results.result import Result
+from p2p_labeldp.results.turnout import UNKNOWN, Cause, LostCluster, Turnout, tolerated_loss_for_all
+
+_MOST_LISTED = 15  # clusters in a line
+_CAUSES = {
+    Cause.TOO_SMALL: ("too few members joined, so they refuse the roster", "use a smaller clusters.count"),
+    Cause.TOO_FEW_PRESENT: ("too many members fell silent", ""),
+    Cause.NOT_REACHED: (
+        "the members were there, but did not reach each other in time",
+        "check that they can call each other's addresses, or raise exchange.deadlines.exchange",
+    ),
+    Cause.NOT_ENDORSED: (
+        "no majority endorsed the pool in time",
+        "if the members were only slow, raise exchange.deadlines.report",
+    ),
+    Cause.NOT_REPORTED: (
+        "the members agreed on a pool, but no report arrived",
+        "if they were only slow, raise exchange.deadlines.report",
+    ),
+    Cause.STOPPED: ("the round was stopped early", ""),
+    Cause.UNKNOWN: ("the members do not tell the learner why", "the last line of each peer's output has its reason"),
+}
+"""What happened, and what to try apart from a larger tolerated loss."""
+
+
+def lines(result: Result) -> list[str]:
+    """Returns what the simulated conditions did, or what a real learner knows; empty for any other round."""
+    return _simulated(result) if result.turnout is None else _real(result.turnout)
+
+
+def listed(ids: Sequence[int]) -> str:
+    """Lists the ids of clusters, but only the first of many."""
+    more = f" and {len(ids) - _MOST_LISTED:,} more" if len(ids) > _MOST_LISTED else ""
+    return ", ".join(map(str, ids[:_MOST_LISTED])) + more
+
+
+def _simulated(result: Result) -> list[str]:
+    found = result.conditions
+    if found is None:
+        return []
+    why = ", ".join(f"{count:,} {reason}" for reason, count in found.spent_without_report.items())
+    said = [
+        f"conditions: message loss {found.message_loss:g}, delay {found.delay:g} s, leaving {found.leaving:g};"
+        f" {found.left:,} left, and the learner has {found.reports:,} reports of {result.peers:,}",
+        f"labels spent without a report: {sum(found.spent_without_report.values()):,}" + (why and f" ({why})"),
+    ]
+    if found.lost_clusters:
+        would = "would probably" if found.message_loss or found.delay else "would"  # other messages would be lost
+        remedy = f"mechanism.tolerated_loss={found.tolerated_loss_needed} {would} have saved them"
+        if found.tolerated_loss_needed is None:
+            other = "longer exchange.deadlines" if found.message_loss or found.delay else "larger clusters"
+            remedy = f"no tolerated loss would have saved them all; try {other}"
+        said.append(f"lost clusters: {listed(found.lost_clusters)}; {remedy}")
+    return said
+
+
+def _real(turnout: Turnout) -> list[str]:
+    if not turnout.labels_at_risk:
+        return []
+    said = [f"labels that may be spent: {turnout.labels_at_risk:,}, one for each member of a roster, reported or not"]
+    if turnout.silent:
+        said.append(
+            f"members that fell silent: {len(turnout.silent):,}; they left, were cut off or refused their roster;"
+            " result.json and --json have their ids"
+        )
+    if unknown := turnout.outcomes.get(UNKNOWN):
+        said.append(f"members with an unknown outcome: {unknown:,}; the learner only knows that no report arrived")
+    alike: dict[tuple[Cause, bool], list[LostCluster]] = {}
+    for cluster in turnout.lost_clusters:
+        alike.setdefault((cluster.cause, cluster.tolerated_loss_needed is None), []).append(cluster)
+    return [*said, *map(_lost, alike.values())]
+
+
+def _lost(clusters: list[LostCluster]) -> str:
+    """Returns the line about clusters that were lost for the same cause."""
+    cause, needed = clusters[0].cause, tolerated_loss_for_all(clusters)
+    happened, advice = _CAUSES[cause]
+    remedy = ""
+    if needed is not None:
+        remedy = f"mechanism.tolerated_loss={needed} would have saved {'them' if clusters[1:] else 'it'}"
+    elif cause in (Cause.TOO_FEW_PRESENT, Cause.NOT_REACHED):
+        remedy = "no tolerated loss would have been enough"
+    which = f"lost cluster{'s' * (len(clusters) != 1)}: {listed([cluster.id for cluster in clusters])}"
+    return "; ".join(filter(None, (which, happened, advice, remedy)))

@@ -1,0 +1,148 @@
+"""What became of the members of a round, as far as the learner's own events show it.
+
+A real learner does not see the events of its peers. It knows whom it listed, who asked for the pool, who reported and
+who said that it abstains. That is enough to tell which members fell silent and why a cluster was lost, but not whether
+a silent member has spent its label. So every listed member's label counts as possibly spent.
+
+Under the rule of 0.2.0 and in masked sums, a peer without a report tells the learner nothing. Its outcome is unknown.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from enum import StrEnum
+
+import msgspec
+
+from p2p_labeldp.accounting.planning import holding_minimum
+from p2p_labeldp.events import Accepted, Event, Listed, Name, Outcome, Settled, Signed, members_in
+
+SILENT = "silent"
+"""Outcome of a member that stopped contacting the learner: it left, was cut off, or refused its roster."""
+UNKNOWN = "unknown"
+"""Outcome of a member of which the learner only knows that no report arrived."""
+
+
+class Cause(StrEnum):
+    """Why a cluster has no report."""
+
+    TOO_SMALL = "too_small"
+    """The roster had fewer members than the round's minimum size, so they refused it."""
+    TOO_FEW_PRESENT = "too_few_present"
+    """Fewer members asked for the pool than it needs."""
+    NOT_REACHED = "not_reached"
+    """Enough members asked for the pool, but too few of them reached each other in time."""
+    NOT_ENDORSED = "not_endorsed"
+    """There was a pool that is large enough, but no majority endorsed it in time."""
+    NOT_REPORTED = "not_reported"
+    """The cluster agreed on its pool, but no report arrived."""
+    STOPPED = "stopped"
+    """The learner was stopped before the end of the round."""
+    UNKNOWN = "unknown"
+    """The members do not tell the learner why they send no report."""
+
+
+class LostCluster(msgspec.Struct, frozen=True, kw_only=True):
+    """A roster of which no member has reported."""
+
+    id: int
+    size: int
+    cause: Cause
+    tolerated_loss_needed: float | None = None
+    """Smallest tolerated loss, in hundredths, that its best pool would have met; null if none would have helped."""
+
+
+class Turnout(msgspec.Struct, frozen=True, kw_only=True):
+    """What the learner knows about the members of its rosters after the round."""
+
+    labels_at_risk: int
+    """Number of labels that may be spent: those of all listed members, whether or not they reported."""
+    outcomes: dict[str, int]
+    """Number of members that ``reported``, ``abstained``, fell ``silent``, or whose outcome is ``unknown``. Members
+    that waited in vain for a pool count as abstaining."""
+    silent: list[Name]
+    """The members that fell silent."""
+    lost_clusters: list[LostCluster]
+    """The rosters without any report, ordered by id."""
+
+
+def of_events(events: Iterable[Event], *, complete: bool = True, minimum_size: int = 0) -> Turnout:
+    """Returns what the learner's events say about a round. Events of peers are ignored, and events may repeat.
+
+    Args:
+        events: Events of the round.
+        complete: False if the learner was stopped early. Members that had not finished then do not count as silent.
+        minimum_size: Smallest roster that the round allows.
+    """
+    signed: dict[int, Signed] = {}
+    listed: dict[int, dict[Name, None]] = defaultdict(dict)
+    settled: dict[int, Settled] = {}
+    reported: set[Name] = set()
+    for event in events:
+        match event:
+            case Signed():
+                signed[event.cluster] = event
+            case Listed():
+                listed[event.cluster][event.peer] = None
+            case Settled():
+                settled[event.cluster] = event
+            case Accepted():
+                reported.add(event.peer)
+    outcomes: dict[Name, str] = {}
+    lost = []
+    for cluster, roster in sorted(signed.items()):
+        members = list(listed[cluster])
+        outcomes.update(_outcomes(members, settled.get(cluster), reported, complete=complete))
+        if reported.isdisjoint(members):
+            lost.append(_lost(roster, settled.get(cluster), complete=complete, minimum_size=minimum_size))
+    counts = Counter(outcomes.values())
+    order = (Outcome.REPORTED.value, Outcome.ABSTAINED.value, SILENT, UNKNOWN)
+    return Turnout(
+        labels_at_risk=len(outcomes),
+        outcomes={outcome: counts[outcome] for outcome in order if counts[outcome]},
+        silent=[member for member, outcome in outcomes.items() if outcome == SILENT],
+        lost_clusters=lost,
+    )
+
+
+def tolerated_loss_for_all(lost: Iterable[LostCluster]) -> float | None:
+    """Returns the smallest tolerated loss that would have saved all these clusters, or None if there is none."""
+    needed = [cluster.tolerated_loss_needed for cluster in lost]
+    known = [loss for loss in needed if loss is not None]
+    return max(known) if known and len(known) == len(needed) else None
+
+
+def _outcomes(
+    members: Sequence[Name], settled: Settled | None, reported: set[Name], *, complete: bool
+) -> Iterator[tuple[Name, str]]:
+    abstained: set[Name] = set()
+    if settled is not None:
+        abstained.update(members_in(settled.finished, members))
+        if complete and not settled.agreed:  # without a pool, members wait until the end and send nothing more
+            abstained.update(members_in(settled.present, members))
+    for member in members:
+        if member in reported:
+            yield member, Outcome.REPORTED.value
+        elif member in abstained:
+            yield member, Outcome.ABSTAINED.value
+        else:
+            yield member, SILENT if settled is not None and complete else UNKNOWN
+
+
+def _lost(roster: Signed, settled: Settled | None, *, complete: bool, minimum_size: int) -> LostCluster:
+    needed = None
+    if roster.size < minimum_size:
+        cause = Cause.TOO_SMALL
+    elif not complete:
+        cause = Cause.STOPPED
+    elif settled is None:
+        cause = Cause.UNKNOWN
+    elif settled.agreed:
+        cause = Cause.NOT_REPORTED
+    elif settled.best_pool >= roster.holding_minimum:
+        cause = Cause.NOT_ENDORSED
+    else:
+        enough = int.from_bytes(settled.present).bit_count() >= roster.holding_minimum
+        cause = Cause.NOT_REACHED if enough else Cause.TOO_FEW_PRESENT
+        losses = (step / 100 for step in range(100))
+        needed = next((loss for loss in losses if holding_minimum(roster.size, loss) <= settled.best_pool), None)
+    return LostCluster(id=roster.cluster, size=roster.size, cause=cause, tolerated_loss_needed=needed)
