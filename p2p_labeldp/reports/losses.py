@@ -87,5 +87,6 @@ def _lost(clusters: list[LostCluster]) -> str:
         remedy = f"mechanism.tolerated_loss={needed} would have saved {'them' if clusters[1:] else 'it'}"
     elif cause in (Cause.TOO_FEW_PRESENT, Cause.NOT_REACHED):
         remedy = "no tolerated loss would have been enough"
-    which = f"lost cluster{'s' * (len(clusters) != 1)}: {listed([cluster.id for cluster in clusters])}"
-    return "; ".join(filter(None, (which, happened, advice, remedy)))
+    ids = listed([cluster.id for cluster in clusters])
+    which = f"clusters {ids} are lost" if clusters[1:] else f"cluster {ids} is lost"
+    return f"{which}: " + "; ".join(filter(None, (happened, advice, remedy)))

@@ -72,9 +72,9 @@ RULES: dict[str | None, Rule] = {
         name="agreed pool, for a malicious learner",
         learner="learner alone, even if it breaks the protocol",
         holds="Epsilon holds against the learner even if it breaks the protocol, provided that no member helps it,"
-        " restores older state or releases its label again. Against the learner with a relay or an observer of the"
-        " network, rely on the local epsilon.",
-        proof="This is proved, assuming that the timing of calls shows nothing about labels and selections.",
+        " restores older state or releases its label again.",
+        proof="This is proved, assuming that timing shows nothing about labels and selections. So rely on the local"
+        " epsilon if a relay or an observer of the network helps the learner.",
     ),
 }
 """The rules by a roster's ``adversary``, the weakest first. None is the rule of version 0.2.0 and earlier."""
