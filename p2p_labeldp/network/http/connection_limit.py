@@ -106,8 +106,9 @@ class ConnectionLimit:
     async def taken(self, place: HostPort, *, parties: bytes = b"") -> AsyncIterator[None]:
         """Waits until a connection to ``place`` is allowed, and counts it as open inside the block.
 
-        A block that ends without an exception counts as a response. ``parties`` names sender and recipient. A request
-        counts as a repeat if an earlier one of the same parties is still waiting or open.
+        The block counts as answered if it ends normally, or with an error that is no ``OSError``, such as a refusal.
+        ``parties`` names sender and recipient. A request counts as a repeat if an earlier one of the same parties is
+        still waiting or open.
         """
         queue = self._queues.get(place) or self._new_queue(place)
         rank = bool(parties and queue.parties[parties]), next(self._arrivals)
@@ -118,6 +119,12 @@ class ConnectionLimit:
         try:
             await request.granted
             yield
+        except OSError:
+            raise
+        except Exception:
+            self._answered(queue)
+            raise
+        else:
             self._answered(queue)
         finally:
             self._end(request, parties)

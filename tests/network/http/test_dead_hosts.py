@@ -10,7 +10,7 @@ from own_clock import on_own_clock
 
 from network.http.wire import ADA, BEN, EVE, Place, client, listening
 from p2p_labeldp.errors import ConfigurationError
-from p2p_labeldp.network.http import connection_limit
+from p2p_labeldp.network.http import Refused, connection_limit
 from p2p_labeldp.network.http.client import MAX_CLIENT_CONNECTIONS, MAX_CONNECTIONS_TO_ONE, SPARE_CONNECTIONS
 from p2p_labeldp.network.http.connection_limit import OVERDUE_SECONDS, ConnectionLimit
 
@@ -99,6 +99,18 @@ async def test_an_address_that_answers_late_no_longer_waits_with_the_silent_ones
     await asyncio.sleep(0)
     answered.set()
     assert await asyncio.gather(late, *waiting) == [0] * 6
+
+
+@pytest.mark.parametrize(("error", "opened"), [(Refused("busy", status=409), 10), (ConnectionResetError(), 2)])
+@on_own_clock
+async def test_a_late_refusal_shows_that_a_host_is_alive(error, opened):
+    process = Process()
+    with contextlib.suppress(type(error)):
+        async with process.limit.taken(("slow", 1)):
+            await asyncio.sleep(1.5 * OVERDUE_SECONDS)
+            raise error
+    await process.send(ports("slow", count=10))
+    assert process.open.total() == opened
 
 
 @on_own_clock
