@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-import gc
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 from typing import Annotated
 
 import typer
 
-from p2p_labeldp.cli.options import data_source
+from p2p_labeldp.cli.options import data_source, garbage_collection
 from p2p_labeldp.cli.options.dashboard import DashboardPlace, check_watchable, dashboard_at, say
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.output import answers, next_commands
 from p2p_labeldp.config.public_features import asks_for_updates
 from p2p_labeldp.errors import ConfigurationError, renaming_field
 
-YOUNG_OBJECTS = 20_000  # between garbage collections
+YOUNG_OBJECTS = garbage_collection.YOUNG_OBJECTS  # programs import it from here
 FEW_REPORTS = (
     "note: most peers did not report. If other programs kept this computer busy, peers missed their deadlines;"
     " --set network.clock=simulated runs the same round at any load"
@@ -54,19 +52,8 @@ Examples:
 """
 
 
-@contextmanager
-def _rare_collections() -> Iterator[None]:
-    """Runs the garbage collector less often inside the block. Scanning long-lived imports would cost a second."""
-    usual = gc.get_threshold()
-    gc.set_threshold(YOUNG_OBJECTS)
-    try:
-        yield
-    finally:
-        gc.set_threshold(*usual)
-
-
 @grouped("table", data_source.TableOptions, after=data_source.AS_IN_RUN)
-@_rare_collections()
+@garbage_collection.rare_collections()
 def command(
     configuration: data_source.Configuration = None,
     suggest: Annotated[bool, typer.Option("--suggest", help="Print suggested clusters and noise, and exit.")] = False,

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from p2p_labeldp.cli.options import exit_status as statuses
+from p2p_labeldp.cli.options.garbage_collection import rare_collections
 from p2p_labeldp.cli.options.groups import grouped
 from p2p_labeldp.cli.options.policy import warn_without_limit
 from p2p_labeldp.cli.options.serving import Serving
@@ -41,6 +42,7 @@ Example:
 
 
 @grouped("serving", Serving, after="as_json")
+@rare_collections()
 def command(
     file: Annotated[str, typer.Argument(metavar="FILE", help="Settings file of the peers.")],
     state: Annotated[str, typer.Option(metavar="DIR", help="Directory for the state files; created if missing.")],

@@ -1,6 +1,7 @@
 """``shard`` runs several peers of one round in one process, from a file with secrets."""
 
 import asyncio
+import gc
 import json
 import re
 import signal
@@ -13,6 +14,7 @@ from free_ports import free_ports
 
 from p2p_labeldp.cli.app import main
 from p2p_labeldp.cli.keygen import keys_of
+from p2p_labeldp.cli.options.garbage_collection import YOUNG_OBJECTS
 from p2p_labeldp.network import peers
 from p2p_labeldp.network.store import Store
 
@@ -109,3 +111,12 @@ def test_exit_status_tells_a_locked_state_file_and_a_signal_from_an_outcome(tmp_
     (file,) = tmp_path.glob("*.state")
     with closing(Store(file, peer_id=file.stem)):
         assert (main([*command, "--exit-status"]), main(command)) == (1, 2)
+
+
+def test_garbage_is_collected_rarely_while_the_peers_run(tmp_path, monkeypatch):
+    thresholds, usual = [], gc.get_threshold()
+    monkeypatch.setattr("p2p_labeldp.cli.peer.take_part", lambda *_, **__: thresholds.append(gc.get_threshold()[0]))
+    file = tmp_path / "shard.json"
+    file.write_text(json.dumps(shard_of()))
+    assert main(["shard", str(file), "--state", str(tmp_path / "state")]) == 0
+    assert (thresholds, gc.get_threshold()) == ([YOUNG_OBJECTS], usual)
