@@ -1,9 +1,11 @@
 """CPU time of the accountant, compared with dp-accounting's generic privacy loss distribution for one label count.
 
-    python benchmarks/accounting_speed.py [--long]
+    python benchmarks/accounting_speed.py [--long] [--rosters] [--released-rule]
 
 Times are CPU seconds of one process. The generic distribution only compares label count 0 with its neighbour, on a grid
 of 1e-4. The accountant here covers or bounds all label counts in both directions and needs no grid.
+
+The second table has the planning of rosters. With --released-rule, the script also runs under version 0.2.0.
 """
 
 from __future__ import annotations
@@ -28,7 +30,7 @@ def generic_epsilon(size: int, flip: float) -> float:
     return float(losses.get_epsilon_for_delta(1 / size**2))
 
 
-def main(long: bool) -> None:
+def clusters(long: bool) -> None:
     generic_epsilon(2, 0.25)  # so that the import is not measured
     print("eps(1/s^2), all label counts, both directions")
     print(f"{'s':>9} {'f':>6} {'eps':>12} {'seconds':>9}   {'one count, generic: eps':>24} {'seconds':>9}")
@@ -40,22 +42,34 @@ def main(long: bool) -> None:
                 generic, generic_seconds = timed(generic_epsilon, size, flip)
                 row += f"   {generic:>24.8f} {generic_seconds:>9.3f}"
             print(row, flush=True)
-    print("\nrosters, eps 1, tolerated loss 0.05: seconds to plan, and for a peer to check")
-    print(f"{'s':>9} {'classes':>7} {'flip':>10} {'plan':>9} {'fits':>9} {'profile':>9}")
-    for size, num_classes in product((20, 50, 100, 190, 1000), (2, 10)):
-        classes = {"num_classes": num_classes}
-        plan, planned = timed(planning.plan_roster, size, 1.0, 0.05, **classes)
-        question = (size, plan.holding_minimum, plan.flip_probability, 1.0)
+
+
+def rosters(long: bool, rule: dict[str, bool]) -> None:
+    planning.plan_roster(5, 1.0, 0.25, num_classes=3, **rule)  # so that imports and tables are not measured
+    print("\nrosters, eps 1: seconds to plan, for a peer to check, and for the exact delta")
+    print(f"{'s':>14} {'classes':>7} {'loss':>5} {'flip':>10} {'plan':>9} {'fits':>9} {'profile':>9}")
+    many = range(21, 712, 23)
+    for sizes, num_classes, loss in product(([20], [50], [100], [190], [1000], many), (2, 10), (0.05, 0.25)):
+        options = {"num_classes": num_classes, **rule}
+        plans, planned = timed(planning.plan_rosters, sizes, 1.0, loss, **options)
+        size, flip = plans[-1].size, plans[-1].flip_probability
+        question = (size, plans[-1].holding_minimum, flip, 1.0)
         planning._by_case.cache_clear()  # a peer starts with an empty cache
-        _, fits = timed(planning.roster_fits, *question, 1 / size**2, **classes)
-        row = f"{size:>9} {num_classes:>7} {plan.flip_probability:>10} {planned:>9.3f} {fits:>9.3f}"
-        if long or size < 1000:
+        _, fits = timed(planning.roster_fits, *question, 1 / size**2, **options)
+        name = f"{len(sizes)} up to {size}" if len(sizes) > 1 else size
+        row = f"{name:>14} {num_classes:>7} {loss:>5} {flip:>10} {planned:>9.3f} {fits:>9.3f}"
+        if long or size < 200:
             planning._by_case.cache_clear()
-            row += f" {timed(planning.roster_profile, *question, **classes)[1]:>9.3f}"
+            row += f" {timed(planning.roster_profile, *question, **options)[1]:>9.3f}"
         print(row, flush=True)
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--long", action="store_true", help="also clusters of 100,000 and 1,000,000 members")
-    main(parser.parse_args().long)
+    parser.add_argument("--rosters", action="store_true", help="only the planning of rosters")
+    parser.add_argument("--released-rule", action="store_true", help="plan by the rule of version 0.2.0")
+    arguments = parser.parse_args()
+    if not arguments.rosters:
+        clusters(arguments.long)
+    rosters(arguments.long, {} if arguments.released_rule else {"pool": True})

@@ -44,6 +44,7 @@ MINIMUM_BLOCKS = {
     "docs/guarantees.md": 1,
     "docs/masked-sums.md": 3,
     "docs/mechanisms.md": 4,
+    "docs/proof.md": 1,
     "docs/python.md": 5,
     "docs/rounds.md": 2,
     "docs/sites.md": 1,

@@ -13,6 +13,8 @@ These arguments mean the same in all modules. A value that is out of range raise
 - ``colluders``: t, the number of members that follow the protocol and pass what they see to the learner; below s
 - ``holding_minimum``, ``holding``: h. Peers report only if at least h members got an answer to their label request
 - ``epsilon``, ``delta``: the point at which the other one is evaluated; at least 0, and delta is below 1
+- ``pool``: True selects the rule of this version, under which the members agree on one pool of at least h members.
+  The default is the rule of version 0.2.0. Functions that also choose a default tolerated loss take ``adversary``
 - ``late_members``: False gives the values of version 0.1.0, which can be too small (see ``planning``)
 
 Entry points:
@@ -20,6 +22,7 @@ Entry points:
 - ``guarantee``: one (epsilon, delta) and the adversary it holds against
 - ``views``: all guarantees of a cluster or of a planned roster, one for each adversary
 - ``planning``: the smallest flip probabilities of rosters whose members can fail, and what a peer checks
+- ``remaining_pool``: how many members report if some leave, and the tolerated loss that this needs
 - ``targets``: the smallest flip probability for several targets; the smallest cluster for a flip probability
 - ``cluster``: exact epsilon and delta of one cluster against the learner
 - ``shuffle``: the same with a trusted shuffler, exact and by published bounds
@@ -35,7 +38,8 @@ Used by ``planning``:
 - ``flip_search`` finds the flip probabilities of many sizes together, rounded as in ``five_digits``
 - ``pool_search`` does this for more than two classes, one size at a time
 - ``two_class_rosters`` and ``multiclass_rosters`` decide whether a roster meets an epsilon and a delta
-- ``roster_cases`` names the cases that they decide: missing members, and late ones
+- ``roster_cases`` names the cases that they decide: an agreed pool, or missing and late members
+- ``roster_colluders`` says what colluders leave of a roster
 - ``added_delta`` adds the terms that their formulas omit; ``probes`` derives the term for peers that are cut off
 
 ``distributions`` has the distributions of flipped and reported labels. ``bisection`` inverts delta(epsilon), and

@@ -6,17 +6,16 @@ went to members that left. So each member that leaves costs about two answers.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 import numpy as np
 import numpy.typing as npt
 from scipy import stats
 
 from p2p_labeldp.accounting.planning import holding_minimum
 from p2p_labeldp.accounting.probes import ready_probability
+from p2p_labeldp.accounting.remaining_pool import CONFIDENCE as CONFIDENCE
+from p2p_labeldp.accounting.remaining_pool import least_tolerated_loss as least_tolerated_loss
 from p2p_labeldp.errors import ConfigurationError, check_number
 
-CONFIDENCE = 0.99  # with which a planned cluster reports
 _NEGLIGIBLE = 1e-9  # probability of the numbers of leaving members that are left out on each side
 
 
@@ -37,14 +36,6 @@ def report_probability(size: int, tolerated_loss: float, leaving: float) -> floa
     left = np.arange(stats.binom.ppf(_NEGLIGIBLE, size, leaving), stats.binom.isf(_NEGLIGIBLE, size, leaving) + 1)
     enough = enough_hold(size, tolerated_loss, left=left, members=size - left, answered=1 - left / size)
     return float(stats.binom.pmf(left, size, leaving) @ enough)
-
-
-def least_tolerated_loss(probability: Callable[[float], float]) -> float | None:
-    """Returns the smallest tolerated loss, in hundredths, whose ``probability`` is at least ``CONFIDENCE``, or None.
-
-    All values are tried in order, because a larger one means more probes, and so can have a smaller probability.
-    """
-    return next((step / 100 for step in range(100) if probability(step / 100) >= CONFIDENCE), None)
 
 
 def tolerated_loss_for(size: int, leaving: float) -> float:

@@ -14,7 +14,7 @@ shows that it is the worst case. With late members, the only pool is p = h, and 
 An agreed pool has p = h..s members, and only they report. So N ~ Bin(p, (n+1)/s), without a minimum.
 
 With t colluders, as in ``planning``: one of them asked the victim, which costs the local delta, or at most 2t members
-are known, and n ~ Bin(p-2t-1, 2q) of the others. ``roster_cases.without_colluders`` has the numbers for an agreed pool.
+are known, and n ~ Bin(p-2t-1, 2q) of the others. ``roster_colluders`` has the numbers for an agreed pool.
 
 D depends on s, f and K only through the probability that the victim's bit is wrong, so the distributions given this bit
 are cached. Four facts make D cheap to bound:
@@ -49,7 +49,8 @@ from p2p_labeldp.accounting.distributions.binomial import LOG_ZERO, Floats, half
 from p2p_labeldp.accounting.distributions.reported_ones import ROUNDING, coefficients
 from p2p_labeldp.accounting.distributions.roster_blocks import Ints
 from p2p_labeldp.accounting.multiclass import Classes
-from p2p_labeldp.accounting.roster_cases import Case, without_colluders
+from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.accounting.roster_colluders import remainder
 
 TAIL = 1e-20
 SUMS = 1e-14
@@ -138,11 +139,20 @@ def _reported(tops: Ints, shares: Floats, weights: Floats) -> Floats:
 class ClassRoster:
     """Computes a proven upper bound on the delta of one roster with K classes, in one case."""
 
-    def __init__(self, size: int, holding: int, colluders: int, num_classes: int, case: Case = Case.MISSING) -> None:
+    def __init__(
+        self,
+        size: int,
+        holding: int,
+        colluders: int,
+        num_classes: int,
+        case: Case = Case.MISSING,
+        calls_all: bool = False,
+    ) -> None:
         self.size, self.holding, self.colluders, self.num_classes = size, holding, colluders, num_classes
         self.case = case
-        self.hit = 1 - (1 - 1 / size) ** colluders
-        self.members, self.least, self.known = without_colluders(size, holding, colluders, case)
+        rest = remainder(size, holding, colluders, case, calls_all=calls_all)
+        self.members, self.least, self.known = rest.members, rest.least, rest.known
+        self.hit = rest.hit
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
         """Returns whether the bound at ``epsilon`` is at most ``delta``. Stops as soon as this is decided."""

@@ -1,33 +1,23 @@
 """Finds the smallest flip probabilities at which rosters meet their target, whichever members are missing or late.
 
-A roster lists s peers. If p of them answer, each of the s requests finds an answer with probability p/s. Peers report
-only if at least h peers have an answer. So at flip probability f and target eps
+**The agreed pool** (``pool=True``) is the rule of this version. A roster lists s peers, which agree on one pool of
+p >= h members. Each member of the pool selects one of the s, and reports if that one is in the pool too. So at flip
+probability f and target eps
 
-    missing(f) = max over pools p = 1..s and label counts k of
-                 sum_{r=h..s} P(Bin(s, p/s) = r) delta_{r,p,k}(eps)
+    pool(f) = max over pools p = h..s and label counts k of sum_{r=0..p} P(Bin(p, p/s) = r) delta_{r,p,k}(eps)
 
 must be at most 1/s^2. delta_{r,p,k} is the exact delta of r reports from a pool of p members, if k of the others have
-label one (``cluster``).
+label one (``cluster``). The smallest pool is not always the worst. docs/proof.md proves that this covers a round.
 
-A *late* member answers, but is not ready in time: the learner sent its roster late, or set its clock back. Its answers
-count as held, but are not reported. So with p >= h ready members the round can go on with any number of reports.
-Showing the learner one member's flipped label, and which reports have it, turns pool p into p - 1. So p = h is worst:
+**The rule of version 0.2.0** is the default, so that earlier programs keep their numbers. ``roster_cases`` defines
+its delta, and that of version 0.1.0 (``late_members=False``).
 
-    late(f) = max over label counts k of sum_{r=0..s} P(Bin(s, h/s) = r) delta_{r,h,k}(eps)
+Under both rules, a small amount is added because 64-bit random numbers are not exactly uniform. The rule of 0.2.0 needs
+another one, because a learner can cut peers off from their cluster (``added_delta``).
 
-must be at most 1/s^2 too. Late and missing members together can leave a pool below h. Ready members are then silent, so
-probes stop many reports. That the two cases cover this is not proved. It is checked for examples with h >= s/2
-(``tests/accounting/test_late_members.py``).
-
-Version 0.1.0 left late members out. ``late_members=False`` gives its numbers, to check what that version has signed.
-
-Two small amounts are added in each case: 64-bit random numbers are not exactly uniform (``added_delta``), and a learner
-can cut peers off from their cluster (``probes``).
-
-t colluders help the learner (``coalition``). One of them requests the victim's flipped label with probability
-1 - (1 - 1/s)^t, which costs the local delta. Otherwise the learner knows at most 2t members: the colluders and those
-whose flipped labels they requested. N of the answers come from the other p - 2t members: N ~ Bin(r, (p-2t)/p), and
-delta_{N, p-2t, k} takes the place of delta_{r,p,k}.
+t colluders help the learner (``roster_colluders``). One of them requests the victim's flipped label with probability
+1 - (1 - 1/s)^t, which costs the local delta. Otherwise the learner knows the flipped labels of some other members, and
+only the reports from the remaining ones hide the victim.
 
 Two classes are planned and decided by ``roster_blocks`` and ``flip_search``, many sizes at once. For more classes,
 ``multiclass_rosters`` has a certified upper bound of the same maximum.
@@ -74,6 +64,7 @@ class RosterPlan:
         num_classes: Number of classes, K.
         pool: Whether the members agree on one pool, which then needs ``holding_minimum`` members. False is the rule of
             version 0.2.0.
+        calls_all: Whether each member calls all others, as against a malicious learner. It matters only with colluders.
     """
 
     size: int
@@ -82,6 +73,7 @@ class RosterPlan:
     flip_probability: float
     num_classes: int = 2
     pool: bool = False
+    calls_all: bool = False
 
 
 def roster_delta(size: int) -> float:
@@ -109,7 +101,13 @@ def holding_minimum(size: int, tolerated_loss: float) -> int:
 
 @lru_cache(maxsize=1024, typed=True)
 def _by_case(
-    size: int, holding: int, colluders: int, num_classes: int, late_members: bool, pool: bool = False
+    size: int,
+    holding: int,
+    colluders: int,
+    num_classes: int,
+    late_members: bool,
+    pool: bool = False,
+    calls_all: bool = False,
 ) -> tuple[TwoClassRoster | ClassRoster, ...]:
     """Returns the calculator of each case of a roster."""
     check_count(size, "cluster_size")
@@ -117,8 +115,8 @@ def _by_case(
     check_integer(colluders, "colluders", least=0, most=size - 1)
     needed = cases(size, holding, late_members=late_members, pool=pool)
     if check_classes(num_classes) == 2:
-        return tuple(TwoClassRoster(size, holding, colluders, case) for case in needed)
-    return tuple(ClassRoster(size, holding, colluders, num_classes, case) for case in needed)
+        return tuple(TwoClassRoster(size, holding, colluders, case, calls_all) for case in needed)
+    return tuple(ClassRoster(size, holding, colluders, num_classes, case, calls_all) for case in needed)
 
 
 def roster_profile(
@@ -131,6 +129,7 @@ def roster_profile(
     num_classes: int = 2,
     late_members: bool = True,
     pool: bool = False,
+    calls_all: bool = False,
 ) -> float:
     """Returns a roster's delta at ``epsilon`` against the learner and ``colluders`` members.
 
@@ -140,7 +139,8 @@ def roster_profile(
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
     return max(
-        case.delta(f, point) for case in _by_case(size, holding_minimum, colluders, num_classes, late_members, pool)
+        case.delta(f, point)
+        for case in _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all)
     )
 
 
@@ -155,13 +155,14 @@ def roster_fits(
     num_classes: int = 2,
     late_members: bool = True,
     pool: bool = False,
+    calls_all: bool = False,
 ) -> bool:
     """Returns whether a roster meets (``epsilon``, ``delta``) against the learner and ``colluders`` members.
 
     Takes about 10 ms for two classes, and .1 s above 20,000 members. ``roster_epsilon`` explains the arguments.
     """
     f, point = check_flip(flip_probability, num_classes), check_epsilon(epsilon)
-    by_case = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool)
+    by_case = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all)
     return all(case.fits(f, point, check_delta(delta)) for case in by_case)
 
 
@@ -186,7 +187,7 @@ def rosters_fit(
         needed = {i: cases(*rosters[i][:2], late_members=late_members, pool=plans[i].pool) for i in pending}
         for case in Case:
             chosen = [i for i in pending if fits[i] and case in needed[i]]
-            batch = [TwoClassRoster(*rosters[i][:2], colluders, case) for i in chosen]
+            batch = [TwoClassRoster(*rosters[i][:2], colluders, case, plans[i].calls_all) for i in chosen]
             flips = [plans[i].flip_probability for i in chosen]
             fits[chosen] = fit_together(batch, flips, epsilon, [deltas[i] for i in chosen])
     else:
@@ -199,6 +200,7 @@ def rosters_fit(
                 num_classes=plans[i].num_classes,
                 late_members=late_members,
                 pool=plans[i].pool,
+                calls_all=plans[i].calls_all,
             )
     return [bool(holds) for holds in fits]
 
@@ -213,6 +215,7 @@ def roster_epsilon(
     num_classes: int = 2,
     late_members: bool = True,
     pool: bool = False,
+    calls_all: bool = False,
 ) -> float:
     """Returns the smallest eps at which the roster's delta is at most ``delta``, rounded up by a relative 1e-6.
 
@@ -227,13 +230,15 @@ def roster_epsilon(
         num_classes: Number of classes, K. For K > 2, an upper bound on delta replaces the exact value.
         late_members: False gives the value of version 0.1.0, which can be too small. It does not apply to ``pool``.
         pool: Whether the members agree on one pool, as in the rounds of this version. False is the rule of 0.2.0.
+        calls_all: Whether each member of such a roster calls all others, as against a malicious learner. This gives a
+            smaller epsilon against colluders. The default holds against both learners; see ``roster_colluders``.
 
     Raises:
         ConfigurationError: An argument is out of range.
     """
     f, target = check_flip(flip_probability, num_classes), check_delta(delta)
     epsilon = 0.0
-    for case in _by_case(size, holding_minimum, colluders, num_classes, late_members, pool):
+    for case in _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all):
         if epsilon < math.inf and not case.fits(f, epsilon, target):
             epsilon = max(epsilon, _least_epsilon(case, f, target, num_classes))
     return epsilon
@@ -352,12 +357,13 @@ def least_roster_flip(
     num_classes: int = 2,
     late_members: bool = True,
     pool: bool = False,
+    calls_all: bool = False,
 ) -> float:
     """Returns the smallest flip probability, to five significant digits, at which a roster meets (epsilon, delta).
 
     Both must be above 0. The share ``MARGIN`` of delta is left unused, to allow for rounding errors.
     """
-    first, *others = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool)
+    first, *others = _by_case(size, holding_minimum, colluders, num_classes, late_members, pool, calls_all)
     allowed = delta * (1 - MARGIN)
 
     def least(case: TwoClassRoster | ClassRoster) -> float:

@@ -1,4 +1,24 @@
-"""The cases in which a roster has to meet its guarantee. ``planning`` defines the delta of each."""
+"""The cases in which a roster has to meet its guarantee.
+
+``planning`` defines the delta of an agreed pool, and delta_{r,p,k}. The rest of this text is about the rule of version
+0.2.0. It has two cases, which assume that all peers count the same members. If p members answer, each of the s requests
+finds an answer with probability p/s. Peers report only if at least h peers have an answer. So the first case is
+
+    missing(f) = max over pools p = 1..s and label counts k of
+                 sum_{r=h..s} P(Bin(s, p/s) = r) delta_{r,p,k}(eps).
+
+A *late* member answers, but is not ready in time: the learner sent its roster late, or set its clock back. Its answers
+count as held, but are not reported. So with p >= h ready members the round can go on with any number of reports.
+Showing the learner one member's flipped label, and which reports have it, turns pool p into p - 1. So p = h is worst:
+
+    late(f) = max over label counts k of sum_{r=0..s} P(Bin(s, h/s) = r) delta_{r,h,k}(eps)
+
+is the second case. Late and missing members together can leave a pool below h. Ready members are then silent, so
+probes stop many reports. That the two cases cover this is not proved. It is checked for examples with h >= s/2
+(``tests/accounting/test_late_members.py``).
+
+Version 0.1.0 left late members out. ``late_members=False`` gives its numbers, to check what that version has signed.
+"""
 
 from enum import Enum, auto
 
@@ -23,15 +43,3 @@ def cases(size: int, holding_minimum: int, *, late_members: bool, pool: bool = F
     if not late_members:
         return (Case.EARLIER,)
     return (Case.MISSING, Case.LATE) if holding_minimum < size else (Case.MISSING,)
-
-
-def without_colluders(size: int, holding_minimum: int, colluders: int, case: Case) -> tuple[int, int, int]:
-    """Returns the size and the minimum to calculate with, and the number of members whose flipped labels are known.
-
-    Each colluder reveals the flipped label of the member that it selected. It also knows who selected it, and the
-    learner can use this when it chooses an agreed pool. So there the colluders are taken out of the roster, and all
-    other members are assumed to select among themselves. In the other cases, colluders count as known members.
-    """
-    if case is Case.POOL:
-        return size - colluders, max(1, holding_minimum - colluders), colluders
-    return size, holding_minimum, 2 * colluders

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from p2p_labeldp.accounting import cluster, coalition, planning
+from p2p_labeldp.accounting.adversary import tolerated_loss_against
 from p2p_labeldp.accounting.bisection import smallest_integer
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions import fair_bits
@@ -49,6 +50,7 @@ def plan(
     coalition_target: float | None = None,
     tolerated_loss: float | None = None,
     num_classes: int = 2,
+    adversary: str | None = None,
 ) -> Plan:
     """Returns the plan with the smallest flip probability that meets every target.
 
@@ -59,6 +61,8 @@ def plan(
         coalition_target: Largest allowed epsilon against the learner and the colluders, if there are any. Default:
             ``target_epsilon``.
         tolerated_loss: Share of members that may fail to answer; None assumes that all answer.
+        adversary: ``curious`` or ``malicious`` if the members agree on one pool; ``tolerated_loss`` then has the
+            default of such a round. None is the rule of version 0.2.0.
 
     Raises:
         ClusterTooSmall: The cluster has only one member, and no delta is given.
@@ -66,11 +70,20 @@ def plan(
     size = check_count(cluster_size, "cluster_size")
     target = check_target(target_epsilon)
     target_delta = planning.roster_delta(size) if delta is None else check_delta(delta)
+    tolerated_loss, pool = tolerated_loss_against(adversary, tolerated_loss), adversary is not None
     holding = None if tolerated_loss is None else planning.holding_minimum(size, tolerated_loss)
     classes = check_classes(num_classes)
-    planner = _Planner(size, classes, size if holding is None and classes > 2 else holding, target_delta)
+    planner = _Planner(
+        size,
+        classes,
+        size if holding is None and classes > 2 else holding,
+        target_delta,
+        pool,
+        adversary == "malicious",
+    )
     if tolerated_loss is not None and target_delta == 1 / size**2:  # a round's faster search can end a little higher
-        flips = {LEARNER: planning.plan_roster(size, target, tolerated_loss, num_classes=num_classes).flip_probability}
+        roster = planning.plan_roster(size, target, tolerated_loss, num_classes=num_classes, pool=pool)
+        flips = {LEARNER: roster.flip_probability}
     else:
         flips = {LEARNER: planner.flip_for(0, target)}
     with_colluders = target if coalition_target is None else check_target(coalition_target, "coalition_target")
@@ -100,11 +113,20 @@ class _Planner:
     holding: int | None
     """Holding minimum of the roster; None for the exact calculation of two classes in which all members answer."""
     delta: float
+    pool: bool
+    calls_all: bool
 
     def flip_for(self, colluders: int, target: float) -> float:
         if self.holding is not None:
             flip = planning.least_roster_flip(
-                self.size, self.holding, target, self.delta, colluders, num_classes=self.num_classes
+                self.size,
+                self.holding,
+                target,
+                self.delta,
+                colluders,
+                num_classes=self.num_classes,
+                pool=self.pool,
+                calls_all=self.calls_all,
             )
         else:
             allowed = self.delta * (1 - planning.MARGIN)  # the search compares delta, which is faster than epsilon
@@ -117,7 +139,14 @@ class _Planner:
         if self.holding is None:
             return coalition.epsilon(self._coalition(colluders, flip), self.delta)
         return planning.roster_epsilon(
-            self.size, self.holding, flip, self.delta, colluders, num_classes=self.num_classes
+            self.size,
+            self.holding,
+            flip,
+            self.delta,
+            colluders,
+            num_classes=self.num_classes,
+            pool=self.pool,
+            calls_all=self.calls_all,
         )
 
     def _coalition(self, colluders: int, flip: float) -> Coalition:

@@ -8,8 +8,8 @@ The sum is not evaluated for all r. delta_{r,p} grows with r, because leaving ou
 at most the local delta [1 - f - e^eps f]_+. So the delta of every other r lies between two known values.
 
 Above ``LARGEST_BLOCKS`` members, rounding errors would use up too much of the allowed delta. There the exact
-calculation of one cluster bounds all pools (``TwoClassRoster.bound``), and a plan has up to a third more flips than
-necessary.
+calculation of one cluster bounds all pools (``TwoClassRoster.bound``), and a plan has more flips than necessary: at
+epsilon 1, up to four times as many with an agreed pool, and a third more without one.
 """
 
 from __future__ import annotations
@@ -27,7 +27,8 @@ from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import local_delta, loss_at_epsilon
 from p2p_labeldp.accounting.distributions.flipped_ones import Pool
 from p2p_labeldp.accounting.distributions.reported_ones import MAX_EXPONENT, ROUNDING, deltas_by_count
-from p2p_labeldp.accounting.roster_cases import Case, without_colluders
+from p2p_labeldp.accounting.roster_cases import Case
+from p2p_labeldp.accounting.roster_colluders import remainder
 from p2p_labeldp.mechanisms.resampling import INDEX_BIAS
 
 TAIL = 1e-24  # mass that is truncated from each distribution and added to delta
@@ -43,11 +44,14 @@ LEAST_DELTA = 1e-300
 class TwoClassRoster:
     """Computes the delta of one roster with two classes, in one case."""
 
-    def __init__(self, size: int, holding: int, colluders: int, case: Case = Case.MISSING) -> None:
+    def __init__(
+        self, size: int, holding: int, colluders: int, case: Case = Case.MISSING, calls_all: bool = False
+    ) -> None:
         self.size, self.holding, self.colluders, self.case = size, holding, colluders, case
-        self.hit = 1 - (1 - 1 / size) ** colluders
-        """Probability that a colluder requests the victim's flipped label."""
-        self.members, self.least, self.known = without_colluders(size, holding, colluders, case)
+        rest = remainder(size, holding, colluders, case, calls_all=calls_all)
+        self.members, self.least, self.known = rest.members, rest.least, rest.known
+        self.hit = rest.hit
+        """Probability that colluders reveal the victim's flipped label."""
 
     def fits(self, flip_probability: float, epsilon: float, delta: float) -> bool:
         """Returns whether delta at ``epsilon`` is at most ``delta``."""
@@ -150,9 +154,9 @@ class TwoClassRoster:
 def fit_together(
     rosters: Sequence[TwoClassRoster], flips: Sequence[float], epsilon: float, deltas: Sequence[float]
 ) -> list[bool]:
-    """Returns whether each roster meets ``epsilon`` at its delta. All need the same colluders and case."""
+    """Returns whether each roster meets ``epsilon`` at its delta. All need the same case."""
     fits, allowed = [False] * len(rosters), [0.0] * len(rosters)
-    blocks = []
+    by_known: dict[int, list[int]] = {}  # a batch has one number of known members
     for i, (roster, flip, delta) in enumerate(zip(rosters, flips, deltas, strict=True)):
         local = local_delta(flip, epsilon)
         added = added_delta(roster.size, roster.holding, flip, epsilon, case=roster.case)
@@ -166,15 +170,15 @@ def fit_together(
             if imprecise and roster.size <= EXACT_SIZE:
                 fits[i] = roster.worst_pool(flip, epsilon) <= allowed[i]
             else:
-                blocks.append(i)
-    if blocks:
+                by_known.setdefault(roster.known, []).append(i)
+    for known, blocks in by_known.items():
         batch = roster_blocks.Rosters(
             size=np.array([rosters[i].members for i in blocks]),
             holding=np.array([rosters[i].least for i in blocks]),
             flip=np.array([flips[i] for i in blocks]),
             room=np.array([allowed[i] for i in blocks]),
             epsilon=min(epsilon, MAX_EXPONENT),
-            known=rosters[0].known,
+            known=known,
             late=rosters[0].case is Case.LATE,
             agreed=rosters[0].case is Case.POOL,
         )

@@ -17,13 +17,15 @@ from dataclasses import replace
 from functools import partial
 
 from p2p_labeldp.accounting import cluster, coalition, multiclass, repeated_rounds, shuffle
+from p2p_labeldp.accounting.adversary import tolerated_loss_against
 from p2p_labeldp.accounting.coalition import Coalition
 from p2p_labeldp.accounting.distributions.branch_and_bound import Cluster
 from p2p_labeldp.accounting.distributions.exact_loss import is_exact
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.multiclass import Classes
-from p2p_labeldp.accounting.planning import RosterPlan, roster_delta, roster_epsilon, roster_fits
+from p2p_labeldp.accounting.planning import RosterPlan, holding_minimum, roster_delta, roster_epsilon, roster_fits
 from p2p_labeldp.accounting.ranges import check_count, check_delta, check_flip
+from p2p_labeldp.accounting.two_class_rosters import LARGEST_BLOCKS
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
@@ -43,6 +45,8 @@ def views(
     reports: int | None = None,
     rounds: int = 1,
     fresh: bool = False,
+    tolerated_loss: float | None = None,
+    adversary: str | None = None,
 ) -> list[Guarantee]:
     """Returns the guarantees against ``learner``, each ``learner+t``, ``learner+all`` and ``mates``, in this order.
 
@@ -54,6 +58,9 @@ def views(
         exchange: ``resample``, or ``permute`` (a trusted shuffler).
         rounds: Number of rounds, R.
         fresh: Whether each round draws new flips.
+        tolerated_loss: Share of the members that may fail in a single round of resampling; None if all answer.
+        adversary: ``curious`` or ``malicious`` if the members agree on one pool; ``tolerated_loss`` then has the
+            default of such a round. None is the rule of version 0.2.0.
 
     Raises:
         ClusterTooSmall: The cluster has only one member, and no delta is given.
@@ -65,6 +72,23 @@ def views(
         raise ConfigurationError(f"{exchange} given; it must be {RESAMPLE} or {PERMUTE}", field="exchange")
     count = check_count(rounds, "rounds")
     learner_delta = roster_delta(size) if delta is None else check_delta(delta)
+    if (tolerated_loss := tolerated_loss_against(adversary, tolerated_loss)) is not None:
+        if exchange != RESAMPLE or reports not in (None, size) or count > 1:
+            raise UnsupportedComposition(
+                "a tolerated loss or an adversary describes one round of resampling with one report per member; leave"
+                " out exchange, reports and rounds, and add up several rounds with an Accountant"
+            )
+        holding = holding_minimum(size, tolerated_loss)
+        plan = RosterPlan(
+            size=size,
+            delta=learner_delta,
+            holding_minimum=holding,
+            flip_probability=f,
+            num_classes=num_classes,
+            pool=adversary is not None,
+            calls_all=adversary == "malicious",
+        )
+        return roster_views(plan=plan, colluders=colluders, coalition_delta=delta)
     local = local_epsilon(f, num_classes) * (count if fresh else 1)
     release = _Release(size, f, exchange, num_classes, reports, count, fresh and count > 1)
     alone = release.learner(learner_delta)
@@ -73,7 +97,12 @@ def views(
 
 
 def roster_views(
-    *, plan: RosterPlan, target_epsilon: float | None = None, colluders: Sequence[int] = (1,), late_members: bool = True
+    *,
+    plan: RosterPlan,
+    target_epsilon: float | None = None,
+    colluders: Sequence[int] = (1,),
+    late_members: bool = True,
+    coalition_delta: float | None = None,
 ) -> list[Guarantee]:
     """Returns the guarantees of a planned roster. They hold whichever members are missing or late.
 
@@ -82,11 +111,19 @@ def roster_views(
     Args:
         plan: The parameters that the learner signed.
         target_epsilon: Returned as the epsilon against the learner if the roster meets it, which saves a search.
-        colluders: Numbers of colluding members. Each gets a guarantee at the default delta of ``views``.
+        colluders: Numbers of colluding members. Each gets a guarantee.
+        coalition_delta: Delta of these guarantees. Default: that of ``views``.
     """
     size, holding, f, classes = plan.size, plan.holding_minimum, plan.flip_probability, plan.num_classes
     least_epsilon = partial(
-        roster_epsilon, size, holding, f, num_classes=classes, late_members=late_members, pool=plan.pool
+        roster_epsilon,
+        size,
+        holding,
+        f,
+        num_classes=classes,
+        late_members=late_members,
+        pool=plan.pool,
+        calls_all=plan.calls_all,
     )
     if target_epsilon is not None and roster_fits(
         size, holding, f, target_epsilon, plan.delta, num_classes=classes, late_members=late_members, pool=plan.pool
@@ -98,6 +135,7 @@ def roster_views(
     for t in _coalitions(colluders, size):
         hit = 1 - (1 - 1 / size) ** t
         delta = min(hit * (1 - f) + plan.delta, math.nextafter(1.0, 0.0))
+        delta = delta if coalition_delta is None else coalition_delta
         method = "bound: coalition in the roster"
         coalitions.append(Guarantee(view=f"learner+{t}", epsilon=least_epsilon(delta, t), delta=delta, method=method))
     learner = Guarantee(view="learner", epsilon=alone, delta=plan.delta, method=roster_method(plan))
@@ -119,6 +157,7 @@ def roster_method(plan: RosterPlan) -> str:
     """Returns the ``method`` text of a roster's guarantee against the learner alone."""
     kind = "exact: resampling" if plan.num_classes == 2 else f"certified bound: resampling, {plan.num_classes} classes"
     if plan.pool:
+        kind = kind.replace("exact", "bound") if plan.size > LARGEST_BLOCKS else kind
         return f"{kind}, agreed pool of {plan.holding_minimum} or more of {plan.size}"
     return f"{kind}, {plan.holding_minimum} or more of {plan.size} holding an answer"
 

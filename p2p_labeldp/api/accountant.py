@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from p2p_labeldp._version import __version__
 from p2p_labeldp.accounting import planning, targets
+from p2p_labeldp.accounting.adversary import tolerated_loss_against
 from p2p_labeldp.accounting.ledger import dp_events, sum_of_releases
 from p2p_labeldp.accounting.ledger.history import AnyRelease, History
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
@@ -29,7 +30,9 @@ from p2p_labeldp.accounting.ranges import check_count, check_delta, check_target
 from p2p_labeldp.api.arguments import own_errors
 from p2p_labeldp.api.frames import frame_of
 from p2p_labeldp.api.saved_account import SavedAccount
+from p2p_labeldp.api.weakest_rule import conditions_of_rounds
 from p2p_labeldp.errors import BudgetExhausted, ConfigurationError, PrivacyError
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
 if TYPE_CHECKING:
@@ -86,6 +89,7 @@ class Accountant:
         rounds: int = 1,
         fresh: bool = True,
         peers: Iterable[Hashable] | None = None,
+        adversary: Adversary | None = None,
     ) -> None:
         """Records rounds in which peers exchange flipped labels.
 
@@ -98,12 +102,15 @@ class Accountant:
             rounds: Number of rounds that report the same flipped labels.
             fresh: Whether new flips were drawn. False adds rounds to the last release of labels.
             peers: Ids of the labels' owners. Default: the same owners in all releases.
+            adversary: ``curious`` or ``malicious`` for a round of this version, whose members agree on one pool.
+                ``tolerated_loss`` then defaults to 0.05 or 0.25. None is the rule of version 0.2.0.
 
         Raises:
             UnsupportedComposition: Flips are reused, but not those of the last release of labels.
         """
         if (epsilon is None) == (flip_probability is None):
             raise ConfigurationError("exactly one of the two is needed", field="epsilon, flip_probability")
+        tolerated_loss = tolerated_loss_against(adversary, tolerated_loss)
         clusters = []
         for given in cluster_size if isinstance(cluster_size, Iterable) else [cluster_size]:
             size = check_count(given, "cluster_size")
@@ -111,10 +118,14 @@ class Accountant:
             flip = flip_probability
             if epsilon is not None:
                 flip = targets.plan(
-                    cluster_size=size, target_epsilon=epsilon, num_classes=num_classes, tolerated_loss=tolerated_loss
+                    cluster_size=size,
+                    target_epsilon=epsilon,
+                    num_classes=num_classes,
+                    tolerated_loss=tolerated_loss,
+                    adversary=adversary,
                 ).flip_probability
             assert flip is not None
-            clusters.append(Members(size=size, flip_probability=flip, holding_minimum=holding))
+            clusters.append(Members(size=size, flip_probability=flip, holding_minimum=holding, adversary=adversary))
         release = LabelRounds(clusters=tuple(clusters), num_classes=num_classes, rounds=rounds, target_epsilon=epsilon)
         if fresh:
             self.record(release, peers=peers)
@@ -315,6 +326,7 @@ class Accountant:
             text += "; no local epsilon: a trusted curator sees the true labels"
         else:
             text += f"; local epsilon {places_up(self.epsilon(0.0, view=EVERYBODY))}"
+        text += conditions_of_rounds(self.parts)
         text += "".join(f"\nEpsilon is {claim}." for claim in _claims(self.parts))
         if self._seeded:
             text += "\nNo privacy: a release used a known seed. Epsilon is that of the same release without a seed."

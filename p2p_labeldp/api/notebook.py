@@ -14,7 +14,8 @@ from typing import Any, Literal
 import msgspec
 import numpy.typing as npt
 
-from p2p_labeldp.accounting import targets, views
+from p2p_labeldp.accounting import planning, targets, views
+from p2p_labeldp.accounting.adversary import tolerated_loss_against
 from p2p_labeldp.accounting.guarantee import Guarantee
 from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
 from p2p_labeldp.accounting.views import PERMUTE
@@ -29,10 +30,12 @@ from p2p_labeldp.api.seeds import Seed, seed_of
 from p2p_labeldp.api.simulation import Engine as Engine
 from p2p_labeldp.api.simulation import Simulated as Simulated
 from p2p_labeldp.api.simulation import simulate as simulate
+from p2p_labeldp.api.weakest_rule import conditions_of_rounds
 from p2p_labeldp.auditing.error_bars.umbrella import STEPS
 from p2p_labeldp.engines import table as engine_table
 from p2p_labeldp.engines.peer_source import PEERS
 from p2p_labeldp.errors import ConfigurationError
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.experiment import own_table
 from p2p_labeldp.reports.rounding import digits_up, places_up
 
@@ -68,8 +71,9 @@ class AccountResult(Tabular):
 
     def __repr__(self) -> str:
         others = ", ".join(guarantee.view for guarantee in self.guarantees[1:])
+        conditions = conditions_of_rounds(self.accountant.parts) if self.accountant else ""
         return (
-            f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner\n"
+            f"epsilon {places_up(self.epsilon)} at delta {digits_up(self.delta)} against the learner{conditions}\n"
             f"frame() and guarantees also have: {others}"
         )
 
@@ -84,8 +88,7 @@ class PlanResult(Tabular):
         delta: Delta at which ``epsilon`` holds: as given, or 1/s^2 for a cluster of s members.
         local_epsilon: Epsilon against the learner with all other members.
         binding: The target that needs the most flips: ``learner``, ``coalition`` or ``local``.
-        holding_minimum: Number of members that must hold an answer before any of them reports; None without a tolerated
-            loss.
+        holding_minimum: Number of members that must remain for any of them to report; None without a tolerated loss.
     """
 
     flip_probability: float
@@ -132,6 +135,8 @@ def account(
     reports: int | None = None,
     rounds: int = 1,
     fresh: bool = False,
+    tolerated_loss: float | None = None,
+    adversary: Adversary | None = None,
 ) -> AccountResult:
     """Returns the epsilon and delta of one cluster against every adversary.
 
@@ -146,12 +151,16 @@ def account(
         reports: Reports of each round. Default: one from each member.
         rounds: Number of rounds.
         fresh: Whether each round draws new flips.
+        tolerated_loss: Share of members that may fail to answer. Default: all answer.
+        adversary: ``curious`` or ``malicious`` for a round of this version, whose members agree on one pool.
+            ``tolerated_loss`` then defaults to 0.05 or 0.25. None is the rule of version 0.2.0.
 
     Raises:
         ConfigurationError: A value is out of range.
         ClusterTooSmall: The cluster has one member, and no delta is given.
         UnsupportedComposition: A combination that this package cannot account for.
     """
+    tolerated_loss = tolerated_loss_against(adversary, tolerated_loss)
     anew = fresh and rounds > 1
     if colluders == DEFAULT_COALITION and (anew or reports not in (None, cluster_size)):
         colluders = ()
@@ -165,9 +174,15 @@ def account(
         reports=reports,
         rounds=rounds,
         fresh=fresh,
+        tolerated_loss=tolerated_loss,
+        adversary=adversary,
+    )
+    holding = None if tolerated_loss is None else planning.holding_minimum(cluster_size, tolerated_loss)
+    members = Members(
+        size=cluster_size, flip_probability=flip_probability, holding_minimum=holding, adversary=adversary
     )
     release = LabelRounds(
-        clusters=(Members(size=cluster_size, flip_probability=flip_probability),),
+        clusters=(members,),
         num_classes=num_classes,
         rounds=1 if anew or exchange == PERMUTE else rounds,  # another permutation of the same flips adds nothing
         exchange=exchange,
@@ -189,6 +204,7 @@ def plan(
     colluders: int = 0,
     colluder_epsilon: float | None = None,
     tolerated_loss: float | None = None,
+    adversary: Adversary | None = None,
 ) -> PlanResult:
     """Returns the smallest flip probability that meets all given targets.
 
@@ -201,6 +217,8 @@ def plan(
         colluders: Number of members that collude with the learner and follow the protocol.
         colluder_epsilon: Target against the learner with the colluding members, at ``delta``. Default: ``epsilon``.
         tolerated_loss: Share of members that may fail to answer. Default: all answer.
+        adversary: ``curious`` or ``malicious`` for a round of this version, whose members agree on one pool.
+            ``tolerated_loss`` then defaults to 0.05 or 0.25. None is the rule of version 0.2.0.
 
     Raises:
         ConfigurationError: A target or a share is out of range.
@@ -215,6 +233,7 @@ def plan(
         colluders=colluders,
         coalition_target=colluder_epsilon,
         tolerated_loss=tolerated_loss,
+        adversary=adversary,
     )
     return PlanResult(**asdict(found))
 

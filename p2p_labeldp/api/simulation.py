@@ -25,6 +25,7 @@ from p2p_labeldp.data.user_tables.spellings import folded
 from p2p_labeldp.errors import ConfigurationError
 from p2p_labeldp.mechanisms import kinds
 from p2p_labeldp.mechanisms.kinds import Kind
+from p2p_labeldp.protocol.round_outcome import CollectedRoster
 from p2p_labeldp.reports import summary
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.results import central_mechanisms
@@ -226,7 +227,8 @@ def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant |
             Members(
                 size=roster.size,
                 flip_probability=roster.flip_probability,
-                holding_minimum=None if permuted or roster.holding_minimum == roster.size else roster.holding_minimum,
+                holding_minimum=None if permuted or _all_answer(roster) else roster.holding_minimum,
+                adversary=roster.adversary,
             )
             for roster in run.basis.rosters
         }
@@ -238,6 +240,11 @@ def account_of(run: experiment.Run, kind: Kind, *, seeded: bool) -> Accountant |
         )
         accountant.record(release, seeded=seeded)
     return accountant
+
+
+def _all_answer(roster: CollectedRoster) -> bool:
+    """Returns whether the exact calculation of a full cluster applies. It does not know the stand-ins of a pool."""
+    return roster.holding_minimum == roster.size and roster.adversary is None
 
 
 def _values(label_space: LabelSpace, y: npt.ArrayLike, classes: Sequence[Any] | None) -> npt.NDArray[Any]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from p2p_labeldp.cli import account_central, account_federated, account_reconstruction
+from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output import answers
 from p2p_labeldp.cli.output.answers import EVERYONE, Json, refusing, state
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition, check_integer
@@ -29,13 +30,17 @@ adversaries, such as a learner with members that follow the protocol: one member
 guarantee is stated at 1/s^2 plus the probability that such a member receives the protected label unchanged. Against a
 malicious member, only the local epsilon holds.
 
-Without --colluders their row is left out if no accountant covers it, or if it takes long: above 20,000 members, or
-above 100 with more than two classes.
+Without --colluders their row is left out if no accountant covers it, or if it takes long: above 20,000 members,
+above 1000 if members may fail, or above 100 with more than two classes.
+
+All members are assumed to take part, unless --adversary or --tolerated-loss is given. Then the guarantee is that of one
+round in which members may fail, for the worst pool that the remaining members can agree on.
 
 Examples:
 
 \b
     p2p-labeldp account resampling --cluster-size 100 --flip 0.1
+    p2p-labeldp account resampling --cluster-size 100 --flip 0.1 --adversary malicious
     p2p-labeldp account resampling --cluster-size 100 --flip 0.1 --epsilon 0.5 --epsilon 1 --json
     p2p-labeldp account resampling --cluster-size 100 --flip 0.1 --rounds 10 --fresh
 """
@@ -75,6 +80,7 @@ Example:
 LARGE_CLUSTER = 20_000
 LARGE_CLUSTER_OF_CLASSES = 100
 """Largest product of members and rounds for which the guarantee against a coalition takes only seconds."""
+_LARGE_ROSTER = 1000  # the same limit if members may fail
 MAX_REPORTS = 10**8
 MAX_SIZE_OF_CLASSES, MAX_REPORTS_OF_CLASSES = 20_000, 200_000
 _LOCAL = {"epsilon exact": EVERYONE}
@@ -115,6 +121,8 @@ def resampling(
         typer.Option("--epsilon", metavar="E", help="Also compute delta at this epsilon; may be repeated."),
     ] = None,
     as_json: Json = False,
+    tolerated_loss: ToleratedLoss = None,
+    adversary: Adversary = None,
 ) -> None:
     options = {
         "cluster_size": cluster_size,
@@ -125,8 +133,16 @@ def resampling(
         "fresh": fresh,
         "num_classes": classes,
     }
-    with refusing():
+    with refusing("adversary"):
+        adversary, tolerated_loss = completed(adversary, tolerated_loss)
+        options |= {"tolerated_loss": tolerated_loss, "adversary": adversary}
         record = _resampling_record(options, delta, colluders, epsilons or [])
+    if adversary is not None:
+        record |= {
+            "holding_minimum": _holding_minimum(options),
+            "tolerated_loss": tolerated_loss,
+            "adversary": adversary,
+        }
     from p2p_labeldp.reports.terminal import answers as tables
 
     mechanism = "permute" if exchange == "permute" else "resampling"
@@ -185,18 +201,20 @@ def _default_colluders(options: dict[str, Any]) -> int:
     if options["reports"] not in (None, size) or (options["fresh"] and rounds > 1):
         return 0
     large = LARGE_CLUSTER if options["num_classes"] == 2 else LARGE_CLUSTER_OF_CLASSES
+    if options["adversary"]:
+        large = min(large, _LARGE_ROSTER)
     return 1 if size > 1 and size * rounds <= large else 0
 
 
 def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[int | None, str | None]:
     """Returns the worst case for privacy: how many other members have label 1, and the direction of the label change.
 
-    Returns (None, None) if epsilon is only a bound or there are more than two classes.
+    Returns (None, None) if epsilon is only a bound, there are more than two classes, or members may fail.
     """
     from p2p_labeldp.accounting import cluster as resampling
     from p2p_labeldp.accounting import shuffle
 
-    if not learner.method.startswith("exact") or options["num_classes"] > 2:
+    if not learner.method.startswith("exact") or options["num_classes"] > 2 or options["adversary"]:
         return None, None
     cluster = {name: options[name] for name in ("cluster_size", "flip_probability")}
     if options["exchange"] == "permute":
@@ -209,7 +227,12 @@ def _worst(options: dict[str, Any], delta: float, learner: Guarantee) -> tuple[i
 def _profile(options: dict[str, Any], epsilons: list[float]) -> list[dict[str, float]]:
     """Returns the privacy profile against the learner: delta at each of ``epsilons``."""
     from p2p_labeldp.accounting.ledger.label_rounds import LabelRounds, Members
+    from p2p_labeldp.accounting.planning import roster_profile
 
+    if options["adversary"]:
+        roster = options["cluster_size"], _holding_minimum(options), options["flip_probability"]
+        deltas = [roster_profile(*roster, point, num_classes=options["num_classes"], pool=True) for point in epsilons]
+        return [{"epsilon": epsilon, "delta": delta} for epsilon, delta in zip(epsilons, deltas, strict=True)]
     if options["fresh"] and options["rounds"] > 1:
         raise UnsupportedComposition("no delta can be computed for an epsilon with --fresh; leave --epsilon out")
     release = LabelRounds(
@@ -219,6 +242,12 @@ def _profile(options: dict[str, Any], epsilons: list[float]) -> list[dict[str, f
         reports=None if options["exchange"] == "permute" else _reports(options),
     )
     return [{"epsilon": epsilon, "delta": release.delta("learner", epsilon)} for epsilon in epsilons]
+
+
+def _holding_minimum(options: dict[str, Any]) -> int:
+    from p2p_labeldp.accounting.planning import holding_minimum
+
+    return holding_minimum(options["cluster_size"], options["tolerated_loss"])
 
 
 def _reports(options: dict[str, Any]) -> int:

@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 import typer
 
+from p2p_labeldp.cli.options.accounted_round import Adversary, ToleratedLoss, completed
 from p2p_labeldp.cli.output.answers import Json, answer, check_colluders, check_flip, check_size, delta_of, refusing
 from p2p_labeldp.errors import ConfigurationError
 
@@ -17,23 +18,25 @@ The target holds against the learner at delta, which is 1/s^2 unless given. With
 learner and that many members that follow the protocol. --local-epsilon is a second target, against the learner and
 malicious members. `binding` names the target that needs the most noise.
 
-With --tolerated-loss the target holds although members are missing or late. If fewer than `holding_minimum` members
-have an answer, no member reports. With more than two --classes, the plan uses a certified bound.
+With --adversary or --tolerated-loss, the plan is that of a round in which members may fail. The remaining members
+form a pool, and nobody reports unless it has `holding_minimum` members. Both adversaries need the same flips at the
+same tolerated loss. Without these options, all members are assumed to take part. With more than two --classes, the plan
+uses a certified bound.
 
 --leaving chooses the smallest tolerated loss with which the cluster reports with probability 0.99, if each member
-leaves with probability P. Set it as mechanism.tolerated_loss, and plan for your smallest cluster.
+leaves with probability P. Set it as mechanism.tolerated_loss, and plan for your smallest cluster. `reporting_share` is
+the share of all members that is then expected to report.
 
 Examples:
 
 \b
     p2p-labeldp plan --cluster-size 100 --epsilon 1
+    p2p-labeldp plan --cluster-size 100 --epsilon 1 --adversary malicious
     p2p-labeldp plan --cluster-size 100 --epsilon 1 --local-epsilon 3 --tolerated-loss 0.1
     p2p-labeldp plan --cluster-size 100 --epsilon 1 --classes 10
     p2p-labeldp plan --cluster-size 100 --epsilon 1 --leaving 0.05
     p2p-labeldp plan --flip 0.1 --epsilon 0.5
 """
-_CHECKED_LOSS = 0.25  # above it, the guarantee relies most on checks that are not proofs
-_UNPROVED = "note: at such a tolerated loss, parts of the guarantee are checked only in examples; see SECURITY.md"
 
 
 def command(
@@ -49,29 +52,29 @@ def command(
         int, typer.Option(metavar="T", help="Members that help the learner but follow the protocol.")
     ] = 0,
     delta: Annotated[float | None, typer.Option(metavar="D", help="0 <= D < 1. Default: 1/s^2.")] = None,
-    tolerated_loss: Annotated[
-        float | None, typer.Option(metavar="A", help="Share of members that may fail to answer.")
-    ] = None,
+    tolerated_loss: ToleratedLoss = None,
     classes: Annotated[int, typer.Option(metavar="K", help="Number of classes.")] = 2,
     as_json: Json = False,
     leaving: Annotated[
         float | None, typer.Option(metavar="P", help="Share of members that leave; sets the tolerated loss.")
     ] = None,
+    adversary: Adversary = None,
 ) -> None:
     if (cluster_size is None) == (flip is None):
         raise ConfigurationError("give either --cluster-size or --flip")
     if leaving is not None and (flip is not None or tolerated_loss is not None):
         raise ConfigurationError("excludes --flip and --tolerated-loss; leave them out", field="--leaving")
-    if flip is not None and (local_epsilon is not None or colluders or tolerated_loss is not None or classes != 2):
+    others = (local_epsilon, tolerated_loss, adversary)
+    if flip is not None and (any(other is not None for other in others) or colluders or classes != 2):
         raise ConfigurationError(
             "can be combined only with --epsilon and --delta; leave the others out", field="--flip"
         )
 
-    from p2p_labeldp.accounting import cluster, targets
+    from p2p_labeldp.accounting import cluster, remaining_pool, targets
     from p2p_labeldp.accounting.ranges import check_target
 
     record: dict[str, Any] = {}
-    with refusing("leaving"):
+    with refusing("leaving", "adversary"):
         if flip is not None:
             size = targets.least_size(flip_probability=check_flip(flip), target_epsilon=epsilon, delta=delta)
             at = delta_of(size, delta)
@@ -81,10 +84,11 @@ def command(
             assert cluster_size is not None
             size = check_size(cluster_size)
             if leaving is not None:
-                from p2p_labeldp.accounting.leaving import tolerated_loss_for
-
-                tolerated_loss = tolerated_loss_for(size, leaving)
-                record["tolerated_loss"] = tolerated_loss
+                majority = adversary == "malicious"
+                tolerated_loss = remaining_pool.tolerated_loss_for(size, leaving, majority=majority)
+                share = remaining_pool.reporting_share(size, tolerated_loss, leaving, majority=majority)
+                record = {"tolerated_loss": tolerated_loss, "reporting_share": round(share, 3)}
+            adversary, tolerated_loss = completed(adversary, tolerated_loss)
             at = delta_of(size, delta)
             plan = targets.plan(
                 cluster_size=size,
@@ -94,12 +98,15 @@ def command(
                 colluders=check_colluders(colluders, size),
                 tolerated_loss=tolerated_loss,
                 num_classes=classes,
+                adversary=adversary,
             )
             record |= {"flip": plan.flip_probability, "epsilon": plan.epsilon, "binding": plan.binding}
-            if plan.holding_minimum is not None:
-                record["holding_minimum"] = plan.holding_minimum
-    if (tolerated_loss or 0) > _CHECKED_LOSS:
-        typer.echo(_UNPROVED, err=True)
+            if adversary is not None:
+                record |= {
+                    "holding_minimum": plan.holding_minimum,
+                    "tolerated_loss": tolerated_loss,
+                    "adversary": adversary,
+                }
     from p2p_labeldp.reports.terminal import answers
 
     answer(record, *answers.planned(record, delta=at, colluders=colluders), as_json=as_json)

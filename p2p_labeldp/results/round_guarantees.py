@@ -150,6 +150,7 @@ def _plan(roster: CollectedRoster, num_classes: int) -> RosterPlan:
         flip_probability=roster.flip_probability,
         num_classes=num_classes,
         pool=roster.adversary is not None,
+        calls_all=roster.adversary == "malicious",
     )
 
 
@@ -170,7 +171,9 @@ def _with_one_member(rosters: tuple[tuple[RosterPlan, float], ...], late_members
         deltas = [_delta_with_one(plan) for plan in pending]
         first = pending[0]
         roster = (first.size, first.holding_minimum, first.flip_probability)
-        epsilon = planning.roster_epsilon(*roster, deltas[0], 1, late_members=late_members, pool=first.pool)
+        epsilon = planning.roster_epsilon(
+            *roster, deltas[0], 1, late_members=late_members, pool=first.pool, calls_all=first.calls_all
+        )
         fits = planning.rosters_fit(pending, epsilon, deltas, 1, late_members=late_members)
         fits[0] = True
         for plan, delta, holds in zip(pending, deltas, fits, strict=True):
@@ -255,7 +258,14 @@ def _tried_with_one_member(plan: RosterPlan, alone: float, late_members: bool) -
         roster = (plan.size, plan.holding_minimum, plan.flip_probability)
         for epsilon in (factor * alone for factor in TRIED):
             if epsilon < local and planning.roster_fits(
-                *roster, epsilon, delta, 1, num_classes=plan.num_classes, late_members=late_members, pool=plan.pool
+                *roster,
+                epsilon,
+                delta,
+                1,
+                num_classes=plan.num_classes,
+                late_members=late_members,
+                pool=plan.pool,
+                calls_all=plan.calls_all,
             ):
                 return Guarantee(view="learner+1", epsilon=epsilon, delta=delta, method=NOT_SEARCHED)
     return Guarantee(view="learner+1", epsilon=local, delta=0.0, method="bound: the local value")

@@ -226,7 +226,7 @@ def test_table_has_the_same_numbers_rounded_up(capsys):
 
 def test_each_row_of_the_table_names_its_adversary(capsys):
     assert main([*CLUSTER, "--colluders", "2"]) == 0
-    assert [line.split("  ")[0] for line in capsys.readouterr().out.splitlines()[-4:]] == [
+    assert [line.split("  ")[0] for line in capsys.readouterr().out.split("\n\n")[1].splitlines()[1:]] == [
         "learner alone",
         "learner and 2 members that follow the protocol",
         "learner and a malicious member, or all",

@@ -47,7 +47,7 @@ def test_target_that_needs_the_most_noise_is_binding(capsys):
 
 def test_tolerated_loss_adds_the_minimum_number_of_answers(capsys):
     plan = planned(capsys, "--cluster-size", "30", "--epsilon", "1", "--tolerated-loss", "0.1")
-    assert list(plan) == ["flip", "epsilon", "binding", "holding_minimum"]
+    assert list(plan) == ["flip", "epsilon", "binding", "holding_minimum", "tolerated_loss", "adversary"]
     assert plan["holding_minimum"] == 27
     assert plan["epsilon"] <= 1
     assert plan["flip"] > planned(capsys, "--cluster-size", "30", "--epsilon", "1")["flip"]

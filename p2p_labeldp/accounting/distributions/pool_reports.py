@@ -13,7 +13,9 @@ import numpy as np
 from p2p_labeldp.accounting.distributions.binomial import Floats, log_factorials
 from p2p_labeldp.accounting.distributions.block_divergences import Ints
 
-_DEVIATIONS = np.array([-1.0, -0.3, 0.3, 0.9, 1.5, 2.2, 3.0, 4.2])  # of the few nodes from the mean of N
+_DEVIATIONS = np.array(
+    [-1.2, -0.6, -0.1, 0.3, 0.7, 1.1, 1.6, 2.2, 3.0, 4.2, 6.5]
+)  # of the few nodes from the mean of N
 
 
 def few_nodes(trials: Ints, share: Floats) -> Ints:

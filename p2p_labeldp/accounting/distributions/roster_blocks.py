@@ -33,6 +33,7 @@ import math
 from dataclasses import dataclass
 
 import numpy as np
+import numpy.typing as npt
 
 from p2p_labeldp.accounting.distributions import pool_reports
 from p2p_labeldp.accounting.distributions.binomial import Floats, log_factorials
@@ -89,9 +90,12 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
         roster, first, last, least, most = blocks[:, ~holds]
         most = np.minimum(most, (np.maximum(1, last - rosters.known) - 1) // 2)
         single = (first == last) & (least == most)
-        if single.any():
-            cases = np.array([roster, first, last, least, most])
-            fails = np.flatnonzero(single)[~(_ratios(rosters, cases[:, single], every=True) <= 1)]
+        tried = single | _samples(roster) if rosters.agreed else single
+        if tried.any():
+            cases = np.array([roster, first, first, least, least])
+            ratios = _ratios(rosters, cases[:, tried], every=True)
+            order = np.argsort(ratios)  # the worst case of a roster is written last, so a search continues with it
+            fails = np.flatnonzero(tried)[order[~(ratios[order] <= 1)]]
             pools[roster[fails]], unlike[roster[fails]] = first[fails], least[fails]
         undecided = ~single & (pools[roster] == 0)
         roster, first, last, least, most = (x[undecided] for x in (roster, first, last, least, most))
@@ -103,6 +107,19 @@ def first_failures(rosters: Rosters) -> tuple[Ints, Ints]:
         upper = np.array((roster, upper_first, last, start, most))
         blocks = np.concatenate((np.array(lower), upper[:, upper[1] <= upper[2]]), axis=1)
     return pools, unlike
+
+
+def _samples(roster: Ints) -> npt.NDArray[np.bool_]:
+    """Marks the failing blocks whose first case is evaluated at once, although they have more cases.
+
+    If a roster misses its limit clearly, almost all blocks fail, and halving all of them down to single cases would
+    take minutes in a large roster. So every eighth block is tried as soon as a roster has many.
+    """
+    order = np.argsort(roster, kind="stable")
+    rank = np.empty_like(roster)
+    rank[order] = np.arange(len(roster)) - np.searchsorted(roster[order], roster[order])
+    marked: npt.NDArray[np.bool_] = (np.bincount(roster)[roster] >= 16) & (rank % 8 == 0)
+    return marked
 
 
 def deltas_of_pools(rosters: Rosters, roster: Ints, pool: Ints, unlike: Ints) -> Floats:

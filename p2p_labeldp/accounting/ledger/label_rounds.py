@@ -22,6 +22,7 @@ from p2p_labeldp.accounting.multiclass import Classes
 from p2p_labeldp.accounting.ranges import check_count, check_flip
 from p2p_labeldp.accounting.views import PERMUTE, RESAMPLE, views
 from p2p_labeldp.errors import ConfigurationError, UnsupportedComposition
+from p2p_labeldp.events import Adversary
 from p2p_labeldp.mechanisms.randomized_response import local_epsilon
 
 if TYPE_CHECKING:
@@ -42,6 +43,13 @@ class Members(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Probability of a flip, from 0 to (K - 1)/K for K classes."""
     holding_minimum: int | None = None
     """Minimum number of members that must get an answer before any peer reports; None if all members answer."""
+    adversary: Adversary | None = None
+    """Set if the members agreed on one pool of at least ``holding_minimum`` members. None is the rule of 0.2.0."""
+
+    @property
+    def pool(self) -> bool:
+        """Whether the members agreed on one pool."""
+        return self.adversary is not None
 
 
 class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="labels"):
@@ -124,7 +132,8 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         sizes = sorted({members.size for members in self.clusters})
         size_text = f"{sizes[0]}" if len(sizes) == 1 else f"{sizes[0]} to {sizes[-1]}"
         rounds_text = f", {self.rounds} rounds with the same flips" if self.rounds > 1 else ""
-        return f"labels, clusters of {size_text}{rounds_text}"
+        pool_text = ", agreed pool" if all(members.pool for members in self.clusters) else ""
+        return f"labels, clusters of {size_text}{pool_text}{rounds_text}"
 
     def _keeps_target(self, view: str, delta: float) -> bool:
         """Returns whether the planned epsilon holds at ``delta``. This is faster than computing epsilon."""
@@ -137,6 +146,7 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
                 self.target_epsilon,
                 planning.roster_delta(members.size),
                 num_classes=self.num_classes,
+                pool=members.pool,
             )
             for members in self.clusters
         )
@@ -145,7 +155,14 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         if colluders is None or colluders >= members.size:
             return local_epsilon(members.flip_probability, self.num_classes)
         if members.holding_minimum is not None:
-            return planning.roster_epsilon(*_roster(members), delta, colluders, num_classes=self.num_classes)
+            return planning.roster_epsilon(
+                *_roster(members),
+                delta,
+                colluders,
+                num_classes=self.num_classes,
+                pool=members.pool,
+                calls_all=members.adversary == "malicious",
+            )
         guarantees = views(
             cluster_size=members.size,
             flip_probability=members.flip_probability,
@@ -162,7 +179,14 @@ class LabelRounds(Release, frozen=True, kw_only=True, omit_defaults=True, tag="l
         if colluders is None or colluders >= members.size:
             return self._classes(members, 1, 1).local_delta(epsilon)
         if members.holding_minimum is not None:
-            return planning.roster_profile(*_roster(members), epsilon, colluders, num_classes=self.num_classes)
+            return planning.roster_profile(
+                *_roster(members),
+                epsilon,
+                colluders,
+                num_classes=self.num_classes,
+                pool=members.pool,
+                calls_all=members.adversary == "malicious",
+            )
         if self.exchange == PERMUTE:
             rest = self._classes(members, members.size - colluders, None)
             if self.num_classes > 2:

@@ -4,6 +4,7 @@ Upper bounds are rounded up, measured lower bounds down.
 """
 
 import math
+import textwrap
 from collections.abc import Mapping, Sequence
 from decimal import ROUND_FLOOR, Decimal
 from typing import Any
@@ -15,16 +16,26 @@ from rich.text import Text
 from p2p_labeldp.reports.measurements import audit_lines
 from p2p_labeldp.reports.rounding import digits_up, places_up
 from p2p_labeldp.reports.summary import plain_method
-from p2p_labeldp.results.adversaries import name_of
+from p2p_labeldp.results.adversaries import Rule, name_of, rule_of
+
+_ALL_TAKE_PART = (
+    "This epsilon is proved for a cluster in which all members take part and the learner follows the protocol. For a"
+    " round in which members may fail, give --cluster-size and --adversary."
+)
 
 
 def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> list[RenderableType]:
     """Returns the output of ``account resampling``. ``mechanism`` is ``permute`` with a trusted shuffler."""
-    alone = _against("learner", mechanism)
+    rule = _rule(record)
+    alone = _against("learner", mechanism, rule)
     rows = {
         "epsilon": f"{places_up(record['epsilon'])} at delta {digits_up(record['delta'])}, {alone}",
         "local": f"{places_up(record['local_epsilon'])} at delta 0, {_against('learner+all', mechanism)}",
     }
+    if rule is not None:
+        rows["pool"] = (
+            f"at least {record['holding_minimum']} members, at a tolerated loss of {record['tolerated_loss']:g}"
+        )
     if record["worst_ones"] is not None:
         rows["worst data"] = f"{record['worst_ones']} ones among the others, direction {record['direction']}"
     profile = columns("epsilon", f"delta {alone}")
@@ -32,12 +43,14 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> li
         profile.add_row(f"{point['epsilon']:g}", digits_up(point["delta"]))
     views = columns("against", "epsilon", "at delta", "method", left=("against", "method"))
     for view in record["views"]:
-        name = name_of(view["view"], mechanism)
+        name = name_of(view["view"], mechanism, rule)
         views.add_row(name, places_up(view["epsilon"]), digits_up(view["delta"]), plain_method(view["method"]))
     parts: list[RenderableType] = [paired(rows)]
     if record["profile"]:
         parts += [Text(), profile]
     parts += [Text(), views]
+    if mechanism == "resampling":
+        parts += [Text(), _conditions(rule)]
     if math.isinf(record["local_epsilon"]):
         parts.append(Text("inf: no privacy at this flip probability", style="bold red"))
     return parts
@@ -46,13 +59,22 @@ def accounted(record: Mapping[str, Any], *, mechanism: str = "resampling") -> li
 def planned(record: Mapping[str, Any], *, delta: float, colluders: int = 0) -> list[RenderableType]:
     """Returns the output of ``plan``, for a flip probability or a cluster size. Epsilon allows for ``colluders``."""
     rows = {name.replace("_", " "): _plain(value) for name, value in record.items()}
-    against = _against(f"learner+{colluders}" if colluders else "learner", "resampling")
+    against = _against(f"learner+{colluders}" if colluders else "learner", "resampling", _rule(record))
     rows["epsilon"] = f"{places_up(record['epsilon'])} at delta {digits_up(delta)}, {against}"
-    return [paired(rows)]
+    return [paired(rows), Text(), _conditions(_rule(record))]
 
 
-def _against(view: str, mechanism: str) -> str:
-    return f"against the {name_of(view, mechanism)}"
+def _rule(record: Mapping[str, Any]) -> Rule | None:
+    return rule_of(record["adversary"]) if "adversary" in record else None
+
+
+def _conditions(rule: Rule | None) -> Text:
+    """Says when the printed epsilon holds, and whether this is proved."""
+    return Text(textwrap.fill(_ALL_TAKE_PART if rule is None else str(rule), 100, break_on_hyphens=False))
+
+
+def _against(view: str, mechanism: str, rule: Rule | None = None) -> str:
+    return f"against the {name_of(view, mechanism, rule)}"
 
 
 def audited(record: Mapping[str, Any], *, failed: Sequence[str], threshold: float) -> list[RenderableType]:
