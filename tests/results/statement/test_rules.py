@@ -70,6 +70,6 @@ def test_each_roster_is_accounted_for_under_its_own_rule():
     assert [cluster.epsilon for cluster in clusters] == [earlier, pool, pool]
     assert pool < earlier
     with_one = [round_guarantees.of_views([rosters[i]], [clusters[i]], CONFIG, 2)[1] for i in (0, 2)]
-    assert with_one[1].epsilon == planning.roster_epsilon(25, 19, 0.06, with_one[1].delta, 1, pool=True)
+    assert with_one[1].epsilon == planning.roster_epsilon(25, 19, 0.06, with_one[1].delta, 1, pool=True, calls_all=True)
     assert with_one[1].epsilon != with_one[0].epsilon
     assert adversaries.stated_rule(clusters, CONFIG) == str(RULES[None])
