@@ -32,7 +32,7 @@ manifest are left out, because they come before the round.
 
 Under the rule of the agreed pool, peers do not record the calls that they answer. A view then has every label request
 that was addressed to one of its members, even if it was lost. Against a curious learner a peer calls only the member
-that it selected, so an observer sees an ``ask`` too. The calls to stand-ins and the peers' reaches are not recorded.
+that it selected, so an observer sees an ``ask`` too. The peers' reaches are not recorded.
 """
 
 import csv

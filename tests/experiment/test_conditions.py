@@ -62,7 +62,7 @@ def test_a_seed_repeats_the_losses(round_of):
 @pytest.mark.parametrize("kind", ["resampling", "masked_counts"])
 def test_the_tolerated_loss_in_the_result_saves_the_lost_clusters(kind):
     settings = [f"mechanism.kind={kind}", "conditions.leaving=0.15"]
-    first = run(*settings)
+    first = run(*settings, "mechanism.tolerated_loss=0.05")
     found = first.result.conditions
     assert (found.lost_clusters, found.reports, first.missed) == ([0, 1], 0, 0)
     assert found.left == first.result.outcomes["failed"] > 3

@@ -39,7 +39,7 @@ STEPS: dict[type[Event], str] = {
     events.Reported: "reported",
     events.Accepted: "accepted",
 }
-"""Steps of a peer, in the order of a round. The agreed pool has ``pooled`` in place of ``holding`` and ``ready``."""
+"""Steps of a peer, in the order of a round. The agreed pool has ``pooled`` in place of ``ready``."""
 _BIT = {kind: 1 << number for number, kind in enumerate(STEPS)}
 _BEGINNINGS: dict[type[Event], int] = {
     events.Asked: 1,
@@ -300,7 +300,7 @@ class Board:
             node[1] = step
         if selected is not None:
             node[2] = selected
-        node[3] = node[3] or step in ("holding", "reported")  # with a pool, only the report shows the answer
+        node[3] = node[3] or step in ("holding", "reported")
 
     # -- gossip and time -------------------------------------------------------------------------------------------
 

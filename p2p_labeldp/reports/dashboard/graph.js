@@ -6,9 +6,6 @@ const LOST = new Set(["abstained", "refused", "unreachable", "late", "invalid", 
 const lookOf = (step) => IN.has(step) ? "in" : HELD.has(step) ? "held" : step === "reported" || step === "accepted"
   ? "reported" : LOST.has(step) ? "lost" : "";
 
-/* Under the rule of the agreed pool, a peer shows that it has the answer only by reporting it. */
-const answered = () => cells.get("rules").earlier ? "has the answer" : "reported the answer";
-
 function groups() {
   const found = new Map();
   for (const [peer, node] of under("peer/")) {
@@ -95,7 +92,7 @@ function drawGraph() {
   }
   picture.setAttribute("width", edge);
   picture.setAttribute("height", Math.max(y + tall, 60));
-  picture.setAttribute("aria-label", `${chosen === "all" ? "All clusters" : `Cluster ${chosen}`}: ${asked} peers have requested a label, ${held} ${answered().replace("has", "have")}. The list below has the details.`);
+  picture.setAttribute("aria-label", `${chosen === "all" ? "All clusters" : `Cluster ${chosen}`}: ${asked} peers have requested a label, ${held} have the answer. The list below has the details.`);
   byId("graph").replaceChildren(picture);
   if (byId("list").open) drawList(shown);
 }
@@ -105,17 +102,17 @@ function drawList(shown) {
     make("th", { scope: "row", class: "number" }, String(peer)), make("td", { class: "number" }, String(cluster)),
     make("td", {}, step), make("td", {}, selected === null ? "–" : selected === peer ? "itself" : `peer ${selected}`),
     make("td", {}, held ? "yes" : "no"))));
-  const head = ["peer", "cluster", "last step", "selected member", answered()].map((name, number) =>
+  const head = ["peer", "cluster", "last step", "selected member", "has the answer"].map((name, number) =>
     make("th", number < 2 ? { scope: "col", class: "number" } : { scope: "col" }, name));
   byId("listed").replaceChildren(make("table", {}, make("thead", {}, make("tr", {}, ...head)), make("tbody", {}, ...rows)));
 }
 
 function drawLegend() {
   const looks = [["", "started or joined"], ["in", "in a roster"],
-    ["held", cells.get("rules").earlier ? "has an answer" : "has its pool"],
+    ["held", cells.get("rules").earlier ? "has an answer" : "has an answer or its pool"],
     ["reported", "reported"], ["lost", "did not report"]];
   byId("legend").replaceChildren(...looks.map(([look, text]) => make("li", {}, legend(node(14, 9, 6, look)), text)),
     make("li", {}, legend(draw("path", { class: "ask", d: "M2 9H26" })), "requested a label"),
-    make("li", {}, legend(draw("path", { class: "ask held", d: "M2 9H26" })), answered()));
+    make("li", {}, legend(draw("path", { class: "ask held", d: "M2 9H26" })), "has the answer"));
 }
 function legend(drawn) { return draw("svg", { viewBox: "0 0 28 18", "aria-hidden": "true" }, drawn); }
