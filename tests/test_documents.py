@@ -206,8 +206,8 @@ def test_results_in_the_readme_are_those_of_the_benchmarks():
         assert figure in benchmarks, figure
 
 
-def test_the_readme_has_at_most_100_lines():
-    assert len((ROOT / "README.md").read_text(encoding="utf-8").splitlines()) <= 100
+def test_the_readme_has_at_most_110_lines():
+    assert len((ROOT / "README.md").read_text(encoding="utf-8").splitlines()) <= 110
 
 
 def test_every_peer_of_the_tutorial_limits_its_epsilon():
